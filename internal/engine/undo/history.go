@@ -119,14 +119,17 @@ func (w *write) until(timestamp int64, then *write) *write {
 	return &part
 }
 
-// findBack sets [write.back] in a new write. gone reports whether an entity is missing; only a revert's write needs it.
-func (w *write) findBack(gone func(entity string) bool) {
+// absence reports whether an entity was missing at a timestamp.
+type absence func(entity string, at int64) bool
+
+// findBack sets [write.back] in a new write. Only a revert's write needs gone.
+func (w *write) findBack(gone absence) {
 	if w.back = w.broughtBack(gone); w.back == nil && w.previous.equals(w) {
 		w.back = w.previous
 	}
 }
 
-func (w *write) broughtBack(gone func(entity string) bool) *write {
+func (w *write) broughtBack(gone absence) *write {
 	source := w.by.source
 	switch {
 	case !w.by.undoes():
@@ -174,8 +177,10 @@ func (w *write) ownUndo() *write {
 }
 
 // revertedTo retraces the way of the revert that has made w.
-func (w *write) revertedTo(s *meta.Source, gone func(entity string) bool) *write {
-	gives := func(then *write) bool { return then.equals(w) || w.value.IsClearedFrom(then.value, gone) }
+func (w *write) revertedTo(s *meta.Source, gone absence) *write {
+	gives := func(then *write, at int64) bool {
+		return then.equals(w) || w.value.IsClearedFrom(then.value, func(entity string) bool { return gone(entity, at) && gone(entity, w.first) })
+	}
 	var pinned *write // a write on the way, at which a pin may have stopped the revert; an edit is preferred
 	rest := w.previous
 	for undone := range rest.takeBack(func(w *write) bool {
@@ -184,13 +189,17 @@ func (w *write) revertedTo(s *meta.Source, gone func(entity string) bool) *write
 		if undone.first < s.From {
 			return undone.until(s.From-1, w)
 		}
-		if gives(undone) && (!undone.by.undoes() || pinned == nil) {
+		// A pinned reference keeps its target, so the revert has cleared it only if the target was gone already.
+		if gives(undone, w.first-1) && (!undone.by.undoes() || pinned == nil) {
 			pinned = undone
 		}
 		rest = undone.previous
 	}
-	if gives(rest) {
+	switch {
+	case gives(rest, w.first):
 		return rest
+	case pinned == nil && !rest.isSet() && gives(w.previous, w.first): // a singleton has kept its new field, but not the target
+		return w.previous
 	}
 	return cmp.Or(pinned, w.over(rest))
 }

@@ -239,7 +239,7 @@ func (u *Planner) noteComponents(e *entity, parts []*touch, by *change) {
 	}
 }
 
-// gone reports whether an entity has existed, and does not now.
-func (u *Planner) gone(name string) bool {
-	return u.entities[name] != nil && u.entities[name].live == 0
+// gone is the planner's [absence]. It is false for an entity that has never existed.
+func (u *Planner) gone(name string, at int64) bool {
+	return u.entities[name] != nil && !u.entities[name].existence.at(at).isSet()
 }
