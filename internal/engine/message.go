@@ -149,7 +149,7 @@ func (x *session) receiveAnswer(w *write) {
 		accepted = edits.commit()
 	}
 	w.Correct.Patches = slices.Concat(w.Correct.Patches, lost.Correct.Patches, edits.Correct.Patches)
-	w.CorrectFields, w.voidDeletions = slices.Concat(lost.CorrectFields, edits.CorrectFields), edits.voidDeletions
+	w.CorrectFields, w.voidDeletions = slices.Concat(lost.CorrectFields, edits.CorrectFields), slices.Concat(lost.voidDeletions, edits.voidDeletions)
 	w.Document.Raw = patch.Encode(slices.Concat(lost.Document.Patches, edits.Document.Patches)) // for [State.Changed]
 	if !accepted || x.closeIfOverAllowance(w) {
 		return

@@ -32,6 +32,12 @@ const maxIgnored = 1 << 14
 
 func (p *pending) isEmpty() bool { return len(p.keys) == 0 && !p.all }
 
+// updatesSingleton reports whether a key is a singleton that the client has updated offline. Sent whole, the singleton would
+// lose the ignored fields in the client's stored copy, and lose nothing on its screen.
+func (p *pending) updatesSingleton(key string) bool {
+	return patch.IsSingleton(key) && p.offline[key] && !p.replaced[key]
+}
+
 // add adds the components that the entries name, or all components.
 func (p *pending) add(entries protocol.ComponentPatches, all bool) {
 	keys, size := slices.Clone(p.keys), 0

@@ -174,7 +174,7 @@ func (v *View) Amend(w *patch.Write, refused *protocol.List, parts document.Part
 	for i, part := range parts {
 		if c := v.room.doc.Live([]byte(part.Key)); v.room.needsMigration(c) {
 			parts[i] = c
-		} else if c != nil && part.IsWhole() && v.room.asUpdates[part.Key] {
+		} else if c != nil && part.IsWhole() && (v.room.asUpdates[part.Key] || w.From(patch.Answer) && v.pending.updatesSingleton(part.Key)) {
 			parts[i] = c.AsUpdate()
 		}
 	}
