@@ -58,6 +58,8 @@ export class RoomOracle {
   readonly #wrongValues = new Map<string, Name>()
   /** The links that the rules have cleared in an answer to a resync, each with the timestamp of that change. */
   readonly #clearedLinks = new Set<string>()
+  /** The components that an import has left out because the room was full, each with the timestamp of its tombstone. */
+  readonly #leftOut = new Set<string>()
 
   constructor(
     readonly backend: Backend,
@@ -214,7 +216,7 @@ export class RoomOracle {
     const mustStay = ({ key, field, expected }: Difference) => returned && moved.length === 0 && field === 'parent' && expected === before.view[key]?.parent
     const ruled = found.filter((difference) => rules && !mustStay(difference) && rules.callsFor(difference, expected, view, cause.kind === 'restore'))
     for (const difference of found) {
-      if (ruled.includes(difference) || this.#resendsClearedLink(difference, context.answer) || (returned && this.#distrusts(returned) && this.#isAsPermitted(returned.page, difference, expected))) continue
+      if (ruled.includes(difference) || this.#resendsClearedLink(difference, context.answer) || this.#resendsLeftOut(difference, context.answer) || (returned && this.#distrusts(returned) && this.#isAsPermitted(returned.page, difference, expected))) continue
       const unchanged = equal(difference.actual, valueIn(before.view, difference.key, difference.field))
       this.#excuse({ ...difference, ...context, timeline: this.timeline, before, after, cause, mode, unchanged })
     }
@@ -224,6 +226,7 @@ export class RoomOracle {
       this.model.edit({ [key]: { parent: null } }, byOfflineEdit ? undefined : cause.held?.copy.latest)
       if (cause.kind === 'resync') this.#clearedLinks.add(json([key, after.timestamps?.[key].parent]))
     }
+    if (cause.kind === 'import') for (const { key } of ruled) this.#leftOut.add(json([key, after.timestamps?.[key]?._exists]))
     if (mode.roles && cause.author) this.#judgeAuthors(after, view, cause)
     this.timeline.add(after, view, this.model.room, cause)
   }
@@ -231,6 +234,11 @@ export class RoomOracle {
   /** A link that was cleared in one page's answer may come back with the next answer. The server then chooses again where to break the cycle. */
   #resendsClearedLink({ key, field, actual }: Difference, answer?: Patch): boolean {
     return field === 'parent' && actual === answer?.[key]?.parent && this.#clearedLinks.has(json([key, this.now.snapshot.timestamps?.[key]?.parent]))
+  }
+
+  /** Nobody has deleted a component that an import has left out, so a page may bring it back once it fits. */
+  #resendsLeftOut({ key, field, actual }: Difference, answer?: Patch): boolean {
+    return field === '_exists' && actual === true && answer?.[key]?._exists === true && this.#leftOut.has(json([key, this.now.snapshot.timestamps?.[key]?._exists]))
   }
 
   /** A wrong value that the room has stored has no place in the order of edits, so its allowance also covers its fate in a later resync. */
