@@ -45,7 +45,7 @@ func (c *call) dispatch() {
 	case kind == AskArchive:
 	case kind == AskRemind:
 		if x := c.room.roster.sessions[c.Client]; x != nil {
-			x.charge(x.sendCorrection(x.view.Remind()), 0)
+			x.remind()
 		}
 	case kind == AskRecover:
 		c.recover()

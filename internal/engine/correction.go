@@ -66,7 +66,15 @@ func (x *session) correctNamed(w *write, l *protocol.List, fields protocol.Compo
 	if patches != nil {
 		x.charge(x.sendCorrection(x.view.ForgetRefused(&w.Write, patches)), prompted)
 	}
-	if patches != nil && w.From(patch.Answer) {
+	if patches != nil && x.answered {
+		x.unstamp(patches[0])
+	}
+}
+
+// remind sends an idle client its pending corrections.
+func (x *session) remind() {
+	patches := x.view.Remind()
+	if x.charge(x.sendCorrection(patches), 0); patches != nil && x.answered {
 		x.unstamp(patches[0])
 	}
 }

@@ -121,7 +121,7 @@ func (x *session) answerReconnect(w *write, agreed float64) {
 // edits of that state. Then it corrects the client, which has ignored the room's values for everything in its answer.
 func (x *session) receiveAnswer(w *write) {
 	s, pending := x.room, x.resync
-	if x.resync, w.Origin = nil, patch.Answer; s.limits.has(withRules) {
+	if x.resync, x.answered, w.Origin = nil, true, patch.Answer; s.limits.has(withRules) {
 		x.view.Prepare(&w.Write)
 	}
 	from := resync.Sender{Subject: x.subject, Restricted: w.role != nil, Trusted: pending.Trusted(s.doc, s.now), Exact: s.limits.has(withExactMerges)}
