@@ -9,6 +9,7 @@ import type { ScreenFinding } from './oracle/screen'
 import type { Moment } from './oracle/timeline'
 import type { Findings } from './table'
 import { equal, idOf, seen, valueIn } from './view'
+import type { Fields } from './view'
 
 /** Returns the frames that name the wrong field, each with its value. */
 function mentions({ page, key, field }: ScreenFinding): (Logged & { value: unknown })[] {
@@ -76,9 +77,10 @@ export const lacks = (moment: Moment | undefined, key: string, field: string): b
 /** The room knew nothing of the key's entity at that moment, and so not its author. */
 export const lacksEntityOf = ({ snapshot }: Moment, key: string): boolean => key !== boardKey && !Object.keys(snapshot.state).some((other) => idOf(other) === idOf(key))
 
-/** The page has returned after a loss, or its role has not let it keep a link of the cycle that it has written offline. */
+/** The page has returned after a loss, or with a link of the cycle that its role forbids, or with a new frame of the cycle that the room has refused. */
 export function returnedIntoCycle({ page: { log, cycles, view }, mode: { roles } }: Findings['cycle']): boolean {
-  return log.some(({ type, unsent }) => type === 'resync' || (roles && [...cycles].some((key) => unsent[key]?.parent && unsent[key].parent !== view[key]?.parent)))
+  const refused = (key: string, edit?: Fields) => edit?.parent && (roles ? edit.parent !== view[key]?.parent : edit._exists && !view[key])
+  return log.some(({ type, unsent }) => type === 'resync' || [...cycles].some((key) => refused(key, unsent[key])))
 }
 
 /** The page has returned with an update of a component, and shows a field that the room lacks, or a value that only a schema shows to be old. */
