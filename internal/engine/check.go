@@ -57,7 +57,7 @@ func (w *write) enforceRules() {
 		Sanitize: !set.Report && (!w.From(patch.Backend) || w.restores), Strict: s.limits.has(withStrictRoles),
 	}
 	if w.session != nil {
-		input.Subject, input.Present = w.session.subject, presenceKeys{w.session}
+		input.Subject, input.Claimed, input.Present = w.session.subject, w.authors, presenceKeys{w.session}
 	}
 	if s.checker == nil {
 		s.checker = new(policy.Checker)

@@ -96,6 +96,9 @@ func (w *write) applyWithinLimits() bool {
 	if s.limits.has(withAuthors) && len(w.Document.Patches) > 0 {
 		edit.Authors, edit.Reassigns = w.authors, w.authors != nil
 		edit.Authors.AddNew(s.doc, &w.Document, w.author)
+		if len(edit.Authors) > 0 && !w.DryRun && s.limits.needsMarks() {
+			s.assigned = append(s.assigned, edit.Authors)
+		}
 	}
 	if !w.From(patch.Recovered) && w.mayExceedLimits() {
 		return w.applyOrRollBack(&edit)

@@ -62,20 +62,19 @@ func (x *session) correctNamed(w *write, l *protocol.List, fields protocol.Compo
 		fields = slices.DeleteFunc(slices.Clone(fields), func(p protocol.ComponentPatch) bool { return named[string(p.Key)] })
 		parts = append(parts, document.NamedFields(x.room.doc, fields)...)
 	}
-	patches := x.view.Amend(&w.Write, l, parts)
-	if patches != nil {
-		x.charge(x.sendCorrection(x.view.ForgetRefused(&w.Write, patches)), prompted)
-	}
-	if patches != nil && x.answered {
-		x.unstamp(patches[0])
+	if patches := x.view.Amend(&w.Write, l, parts); patches != nil {
+		x.sendRefused(x.view.ForgetRefused(&w.Write, patches), prompted)
 	}
 }
 
 // remind sends an idle client its pending corrections.
-func (x *session) remind() {
-	patches := x.view.Remind()
-	if x.charge(x.sendCorrection(patches), 0); patches != nil && x.answered {
-		x.unstamp(patches[0])
+func (x *session) remind() { x.sendRefused(x.view.Remind(), 0) }
+
+// sendRefused sends the correction of refused edits. Once clients have resent lost changes, a correction may delete a component
+// that the room has only lost.
+func (x *session) sendRefused(patches []document.Parts, prompted int) {
+	if x.charge(x.sendCorrection(patches), prompted); len(x.room.doc.Record().Fills) > 0 {
+		x.unstamp(slices.Concat(patches...))
 	}
 }
 

@@ -30,6 +30,7 @@ const (
 	withModule        edition = 4 // the browser module is recognized, and none of its edits is applied twice
 	withSubjects      edition = 4 // bans and grants of subjects, and observers learn who has made a change
 	withMissingKeys   edition = 4 // a backend learns which entries of its write found no component, also on a retry
+	withMarks         edition = 4 // a lost entity gets its author back from the author's client
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.

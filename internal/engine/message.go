@@ -5,7 +5,6 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -24,17 +23,17 @@ func (x *session) receive(m *protocol.Message) {
 		x.becomeModule()
 		x.greet()
 	}
-	w := &x.room.write
+	w, patches := &x.room.write, len(m.Document.Patches) // before the marks are taken out
 	w.init(x, m)
 	foreign, released := x.room.presence.foreign(x.client, &m.Presence), x.view.Receive(&w.Write)
 	switch {
 	case m.Kind == protocol.Reconnect:
 		x.receiveReconnect(w)
-	case x.resync != nil && !w.ReadOnly && patch.AnswersResync(m) && len(m.Document.Patches) == 1 && x.room.limits.has(withResyncMerge):
+	case x.resync != nil && !w.ReadOnly && patch.AnswersResync(m) && patches == 1 && x.room.limits.has(withResyncMerge):
 		x.receiveAnswer(w)
-	case x.isModule() && len(m.Document.Patches)+len(m.Correct.Patches) > 0:
+	case x.isModule() && patches+len(m.Correct.Patches) > 0:
 		x.receiveFromModule(w)
-	case m.HasPatches() || len(m.Correct.Patches) > 0:
+	case m.HasPatches() || patches+len(m.Correct.Patches) > 0:
 		x.receivePatch(w)
 	}
 	if x.cause == "" { // the session is still open
@@ -114,6 +113,7 @@ func (x *session) answerReconnect(w *write, agreed float64) {
 		x.correct(w)
 	}
 	x.sendParts(x.view.CaughtUp(&w.Write, agreed))
+	x.sendMissedMarks(w.Since)
 	x.send(protocol.Synced(s.doc.Timestamp()))
 }
 
@@ -121,14 +121,14 @@ func (x *session) answerReconnect(w *write, agreed float64) {
 // edits of that state. Then it corrects the client, which has ignored the room's values for everything in its answer.
 func (x *session) receiveAnswer(w *write) {
 	s, pending := x.room, x.resync
-	if x.resync, x.answered, w.Origin = nil, true, patch.Answer; s.limits.has(withRules) {
+	if x.resync, w.Origin = nil, patch.Answer; s.limits.has(withRules) {
 		x.view.Prepare(&w.Write)
 	}
-	from := resync.Sender{Subject: x.subject, Restricted: w.role != nil, Trusted: pending.Trusted(s.doc, s.now), Exact: s.limits.has(withExactMerges)}
+	from := resync.Sender{Subject: x.subject, Now: s.now, Restricted: w.role != nil, Trusted: pending.Trusted(s.doc, s.now), Exact: s.limits.has(withExactMerges)}
 	from.Refused = slices.Concat(w.Correct.Patches...)
 	merge := resync.MergeAnswer(s.doc, pending, &w.Document, from)
 	if from.Restricted && from.Exact && !s.limits.rules.Report {
-		policy.OmitForbiddenEdits(s.doc, s.limits.rules, w.role, merge.Lost, merge.Edits)
+		merge.OmitEdits()
 	}
 	lost, edits := w.merged(merge.Lost), w.merged(merge.Edits)
 	if lost.Presence, lost.resent = w.Presence, from.Exact; from.Trusted {
@@ -137,6 +137,7 @@ func (x *session) receiveAnswer(w *write) {
 
 	s.merged = true
 	s.doc.Journal.SetKind(document.ChangeResent)
+	w.reclaim(lost, edits)
 	lost.check()
 	accepted := lost.commit()
 	if accepted {

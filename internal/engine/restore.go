@@ -75,11 +75,11 @@ func (c *call) revert() {
 // excessOf returns the entities that the rules will leave out of a revert because the room is full.
 func (c *call) excessOf(r undo.Result) map[string]bool {
 	set := c.limits.rules
-	if set == nil || set.Report || set.MaxEntities == 0 || !c.limits.has(withNarrowReverts) {
+	if set == nil || set.Report || set.MaxEntities == 0 || c.doc.Len()+r.To.Len() <= set.MaxEntities || !c.limits.has(withNarrowReverts) {
 		return nil
 	}
 	patches, n := document.CountedDifference(r.From, r.To)
-	if n.Created == 0 || c.doc.Len()+n.Created <= set.MaxEntities {
+	if n.Created == 0 {
 		return nil
 	}
 	m, err := patch.Parse(patches, patch.NoLimits)

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -30,17 +29,23 @@ type client struct {
 func (r *roster) visible() int { return len(r.sessions) - r.hidden }
 
 // sorted returns the sessions by id, so that effects have the same order in every replay.
-func (r *roster) sorted() []*session {
-	return slices.SortedFunc(maps.Values(r.sessions), func(a, b *session) int { return strings.Compare(a.id, b.id) })
+func (r *roster) sorted() []*session { return r.sortedIf(func(*session) bool { return true }) }
+
+func (r *roster) sortedIf(matches func(*session) bool) (list []*session) {
+	for _, x := range r.sessions {
+		if matches(x) {
+			list = append(list, x)
+		}
+	}
+	slices.SortFunc(list, func(a, b *session) int { return strings.Compare(a.id, b.id) })
+	return list
 }
 
 // kick closes the sessions that match.
 func (r *roster) kick(matches func(*session) bool, why protocol.Close) {
-	for _, x := range r.sorted() {
-		if matches(x) {
-			x.cause = CauseKicked
-			x.close(why)
-		}
+	for _, x := range r.sortedIf(matches) {
+		x.cause = CauseKicked
+		x.close(why)
 	}
 }
 

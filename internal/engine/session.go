@@ -34,7 +34,6 @@ type session struct {
 
 	diffs       int   // the number of catch-up diffs so far; see maxInlineDiffs
 	silent      bool  // the client has sent no message yet
-	answered    bool  // the client has answered a resync, so a correction may delete a component that the room has only lost
 	excessBytes int   // of corrections beyond the session's allowance; see allowanceFactor
 	cause       Cause // why the room itself has closed the session
 	suppressed  bool  // the notice of its join was suppressed

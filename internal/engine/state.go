@@ -32,7 +32,8 @@ type State struct {
 	out        outbox
 	violations []rules.Violation
 	violator   string
-	merged     bool // the event was the answer to a resync
+	merged     bool               // the event was the answer to a resync
+	assigned   []document.Authors // by each write, if clients need marks
 
 	// These are reused for each message, to save allocations and stack.
 	write   write
@@ -88,7 +89,7 @@ func (s *State) apply(e *Event) []Effect {
 // begin resets the state that belongs to one event. x is the event's session, or nil.
 func (s *State) begin(e *Event, x *session) {
 	clear(s.out)
-	s.out, s.violations, s.limits, s.now, s.merged = s.out[:0], nil, e.Limits, e.Now, false
+	s.out, s.violations, s.limits, s.now, s.merged, s.assigned = s.out[:0], nil, e.Limits, e.Now, false, nil
 	if s.limits == nil {
 		s.limits = &s.defaults
 	}
@@ -106,6 +107,9 @@ func (s *State) begin(e *Event, x *session) {
 func (s *State) end(e *Event, writer *session) {
 	for _, f := range s.views.End(writer.viewOrNil()) {
 		s.sendFollowUp(f, writer)
+	}
+	if s.assigned != nil {
+		s.sendNewMarks()
 	}
 	if e.Kind != Asked || e.Request.Kind == AskWrite || e.Request.Kind == AskNotice {
 		s.reviewHolds()

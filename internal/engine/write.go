@@ -17,9 +17,10 @@ type write struct {
 
 	// These are for a client's write.
 	session *session
-	role    *rules.Role // nil unless the session's role restricts it
-	resent  bool        // see [policy.Write.Resent]
-	size    int         // of the document patches as they arrived, in bytes
+	role    *rules.Role     // nil unless the session's role restricts it
+	resent  bool            // see [policy.Write.Resent]
+	size    int             // of the document patches as they arrived, in bytes
+	marked  map[string]bool // the entities that the client calls its own; see marks.go
 
 	// These are for the server's write.
 	client   string                    // the client id that the broadcast shows
@@ -44,6 +45,9 @@ func (w *write) init(x *session, m *protocol.Message) {
 	s := x.room
 	*w = write{}
 	w.Message, w.ReadOnly, w.room, w.session, w.size, w.author = m, !x.MayWrite(), s, x, len(m.Document.Raw), x.subject
+	if s.limits.has(withMarks) {
+		w.marked = takeMarks(&m.Document)
+	}
 	if w.ReadOnly || !s.limits.hasRoles() || IsBackend(x.id) {
 		return
 	}
@@ -59,8 +63,7 @@ func (w *write) init(x *session, m *protocol.Message) {
 	}
 }
 
-// merged returns a write for a part of the answer w. The entities that it creates have no author, because an answer
-// does not say who made them.
+// merged returns a write for a part of the answer w. The entities that it creates have no author; see [write.reclaim].
 func (w *write) merged(entries protocol.ComponentPatches) *write {
 	m := &protocol.Message{Document: *patch.ListOf(slices.Clone(entries))} // checks remove entries in place
 	patch.Reencode(&m.Document)

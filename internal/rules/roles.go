@@ -16,6 +16,8 @@ type Access struct {
 	Follows []Spot `json:"follows,omitempty"`
 	// Styles is [Config.Chosen] for the log, by component. A component without any geometry has an empty style.
 	Styles map[string]Style `json:"styles,omitempty"`
+
+	usesAuthors bool
 }
 
 // Role is what a session may do to a document.
@@ -81,6 +83,9 @@ func (a *Access) Frees(r *Role) bool {
 	return r.Create && r.Change == All && r.Delete == All && r.suffixes == nil && (r.Unlock || len(a.Locks) == 0)
 }
 
+// UsesAuthors reports whether any role has a right to its own entities only.
+func (a *Access) UsesAuthors() bool { return a.usesAuthors }
+
 // Writes reports whether the component with a key is among those of the role.
 func (r *Role) Writes(key []byte) bool { return r.suffixes == nil || r.suffixes[string(suffixIn(key))] }
 
@@ -92,6 +97,7 @@ func (a *Access) prepare() {
 		*a = Access{}
 	}
 	for _, r := range a.Roles {
+		a.usesAuthors = a.usesAuthors || r != nil && (r.Change == Own || r.Delete == Own)
 		if r != nil && len(r.Components) > 0 {
 			r.suffixes = map[string]bool{}
 			for _, name := range r.Components {

@@ -74,9 +74,6 @@ export function suppliedAfterTwoLosses({ key, field, actual, unchanged, returned
 /** The room had the component at that moment, but no value for the field. */
 export const lacks = (moment: Moment | undefined, key: string, field: string): boolean => moment?.view[key] !== undefined && field !== '_exists' && !(field in moment.snapshot.state[key])
 
-/** The room knew nothing of the key's entity at that moment, and so not its author. */
-export const lacksEntityOf = ({ snapshot }: Moment, key: string): boolean => key !== boardKey && !Object.keys(snapshot.state).some((other) => idOf(other) === idOf(key))
-
 /** The page has returned after a loss, or with a link of the cycle that its role forbids, or with a new frame of the cycle that the room has refused. */
 export function returnedIntoCycle({ page: { log, cycles, view }, mode: { roles } }: Findings['cycle']): boolean {
   const refused = (key: string, edit?: Fields) => edit?.parent && (roles ? edit.parent !== view[key]?.parent : edit._exists && !view[key])

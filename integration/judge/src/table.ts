@@ -17,8 +17,6 @@ export interface Findings {
   screen: ScreenFinding
   /** A page has shown a cycle. */
   cycle: { page: Page; mode: Mode }
-  /** An entity has the wrong author. */
-  author: { resent: boolean; actual?: string }
 }
 
 export type Allowance = { [K in keyof Findings]?: (finding: Findings[K]) => unknown } & {
@@ -29,7 +27,7 @@ export type Allowance = { [K in keyof Findings]?: (finding: Findings[K]) => unkn
 export type Name = keyof typeof table
 
 /** The entries whose stories also go wrong if all pages run the browser module. No entry excuses the screen of such a page. */
-export const despiteModule: string[] = ['older-version-unchecked', 'forged-resync-after-crash', 'resent-entity-has-no-author', 'two-losses', 'removed-field-stays']
+export const despiteModule: string[] = ['older-version-unchecked', 'forged-resync-after-crash', 'two-losses', 'removed-field-stays']
 
 export const table = {
   'dangling-link': {
@@ -80,15 +78,10 @@ export const table = {
   },
   'export-of-lost-edits': { limit: 'you import an export with edits that Redis lost right after the export' },
   'forged-resync-after-crash': { limit: 'a client forges lost edits within ten minutes after a room has lost changes' },
-  'resent-entity-has-no-author': { limit: 'a page resends an entity that the room has lost', author: ({ resent, actual }) => resent && !actual },
   'deletion-unseen': {
     limit: 'a page receives a component and its deletion between two calls of `store.sync`, and the room then loses the deletion',
     screen: signs.cancelledDeletionLost,
     room: ({ key, field, actual, unchanged, returned, answer }) => field === '_exists' && actual && unchanged && returned?.page.cancelled.has(key) && !answer?.[key],
-  },
-  'refused-edit-resent': {
-    limit: 'a page resends a lost entity that it has also edited offline',
-    room: ({ key, field, actual, before, returned, answer, mode }) => mode.roles && signs.lacksEntityOf(before, key) && returned?.pending[key]?.[field] !== undefined && equal(actual, answer?.[key]?.[field]),
   },
   'refused-edit-hides-loss': {
     limit: 'a page has overwritten a lost value with an offline edit that is refused',

@@ -103,3 +103,6 @@ export function ancestors(view: View, id: string): string[] {
 
 /** Returns the keys of the frames that are their own ancestors. */
 export const inCycles = (view: View): string[] => Object.keys(view).filter((key) => view[key].parent && ancestors(view, idOf(key)).includes(idOf(key)))
+
+/** Reports whether a key is the mark by which a page knows its user's entity. No document has such a key. */
+export const isMark = (key: string): boolean => kindOf(key) === 'weft:own'

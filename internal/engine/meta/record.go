@@ -81,6 +81,15 @@ type Fill struct {
 	// Again holds hashes of those fields and components that were surely written again, and not only sent to the
 	// client. They also win against the answers about earlier losses.
 	Again []uint32 `json:"again,omitempty"`
+	// Added is set if the answer brought back components that the room lacked.
+	Added Added `json:"added,omitzero"`
+}
+
+// Added is the components that a document got at a time: those from position From up to, but not including, To.
+type Added struct {
+	From int   `json:"from"`
+	To   int   `json:"to"`
+	Time int64 `json:"time"` // a [Clock]
 }
 
 // Info describes a room.

@@ -9,7 +9,6 @@
 //	follows.go      how far a role may change another person's arrow
 //	roles.go        which entries of a write a role loses
 //	holds.go        on which entities a role may have presence
-//	resent.go       which of its own edits a client's lost components lose
 //	entities.go     the limit on the number of entities
 //	trees.go        cycles of parents
 //	repair.go       the same checks for a stored document
@@ -51,6 +50,8 @@ type Write struct {
 
 	Role    *rules.Role // nil for a backend, for a role that forbids nothing, and for trusted lost state
 	Subject string      // the writer, who owns the entities of which it is the author
+	// Claimed has the authors of entities that the document has lost.
+	Claimed document.Authors
 	// Present is the room's presence. It may be nil if the write has no presence.
 	Present PresenceKeys
 	// Sanitize asks for patches without the violations. Otherwise violations are only reported.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -21,6 +22,7 @@ type Merge struct {
 	Edits protocol.ComponentPatches // the client's own edits of that state; see [Pending.Own]
 
 	doc   *document.Document
+	added meta.Added // without its end
 	saw   int64
 	asked int64 // see [Pending.Asked]
 	since int64 // the client agrees with the room up to here
@@ -56,8 +58,9 @@ type mismatch struct {
 // Sender describes the client that has sent an answer.
 type Sender struct {
 	Subject    string
-	Restricted bool // its role forbids something
-	Trusted    bool // see [Pending.Trusted]
+	Now        int64 // when the answer arrived
+	Restricted bool  // its role forbids something
+	Trusted    bool  // see [Pending.Trusted]
 	// Refused names the fields that the client's node has left out of the answer, because their values break the rules.
 	Refused protocol.ComponentPatches
 	// Exact tells the client's refused edits and its rewritten values from the rest. Earlier editions lack it.
@@ -68,12 +71,28 @@ type Sender struct {
 func MergeAnswer(d *document.Document, r *Pending, answer *protocol.List, from Sender) *Merge {
 	m := newMerge(d, r)
 	if m.exact = from.Exact; m.exact {
+		m.added = meta.Added{From: d.Len(), Time: from.Now}
 		m.again, m.exempt, m.refused = m.rewritten(answer, from), from.Restricted && from.Trusted, from.Refused
 	}
 	for _, p := range patch.Entries(answer) {
 		m.add(p)
 	}
 	return m
+}
+
+// OmitEdits removes the client's own edits from the lost components, so that its role is applied to those edits.
+func (m *Merge) OmitEdits() {
+	omitted := map[uint64]bool{}
+	for _, p := range m.Edits {
+		for _, f := range p.Fields {
+			omitted[patch.Hash(p.Key, f.Name)] = !patch.IsExists(f) && !patch.IsVersion(f) && m.doc.Value(m.doc.Live(p.Key), f.Name).IsZero()
+		}
+	}
+	for i, p := range m.Lost {
+		if len(omitted) > 0 {
+			m.Lost[i].Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool { return omitted[patch.Hash(p.Key, f.Name)] })
+		}
+	}
 }
 
 func newMerge(d *document.Document, r *Pending) *Merge {

@@ -11,6 +11,7 @@
 //	merge.go     which values of an answer the room takes, and which the client must be corrected about
 //	record.go    what the room remembers of an answer, to rank later answers against it
 //	rewritten.go which values of an answer are later work, although the room has the same values
+//	authors.go   which entities get their lost author back
 //	archived.go  the same merge, for a lost state that the archive supplies
 //
 // The package changes only a document's gaps and record. It returns patches, which the room checks and commits

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -27,7 +28,10 @@ func (m *Merge) Record(wrote bool) {
 		fill.Same = m.same[:maxSame]
 	}
 	if wrote {
-		fill.At = m.doc.Timestamp()
+		if fill.At = m.doc.Timestamp(); m.exact && m.doc.Len() > m.added.From {
+			fill.Added = m.added
+			fill.Added.To = m.doc.Len()
+		}
 	} else if m.superseded || m.outranked && m.again == nil && !m.confirms {
 		return
 	}
@@ -46,7 +50,9 @@ func (m *Merge) unsupplied() (hashes []uint32) {
 	}
 	for _, p := range m.refused {
 		for _, f := range p.Fields {
-			hashes = append(hashes, uint32(patch.Hash(p.Key, f.Name)))
+			if string(f.Name) != string(rules.OnlyFields.Name) {
+				hashes = append(hashes, uint32(patch.Hash(p.Key, f.Name)))
+			}
 		}
 	}
 	for _, p := range m.Lost {

@@ -4,7 +4,7 @@ import { Board, Cursor, boardKey, components, defaultRole, laxComponents } from 
 import { Failure } from '../failure'
 import { token } from '../site/site'
 import type { Frame } from '../site/site'
-import { inCycles, isEmpty } from '../view'
+import { inCycles, isEmpty, isMark } from '../view'
 import type { Patch, View } from '../view'
 import { Canvas } from './canvas'
 import type { Ids } from './canvas'
@@ -240,6 +240,7 @@ export class Page implements Client {
   }
 
   received(frame: Frame): void {
+    if (Object.keys(frame.documentPatches?.[0] ?? {}).some(isMark)) return // marks cross no edit, and excuse nothing
     const waiting = this.insides.websocketAdapter.pendingDocumentPatches
     for (const patch of frame.documentPatches ?? []) for (const key in patch) if (patch[key]._exists === false && waiting.some((earlier) => earlier[key]?._exists)) this.cancelled.add(key)
     this.log.push({ ...frame, sent: false, silence: clock.now - this.#sentAt, unsent: this.unsent })

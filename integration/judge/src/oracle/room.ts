@@ -8,10 +8,12 @@ import type { Client } from '../browser/network'
 import { Page, isAnswer } from '../browser/page'
 import { Failure, refute } from '../failure'
 import type { Mode } from '../modes'
+import { hidLostLock } from '../signs'
 import type { Frame } from '../site/site'
 import type { Name } from '../table'
-import { describe, differences, equal, filtered, idOf, isEmpty, json, mapValues, valueIn, viewOf } from '../view'
+import { describe, differences, equal, filtered, idOf, isEmpty, isMark, json, mapValues, valueIn, viewOf } from '../view'
 import type { Difference, Patch, View } from '../view'
+import { judgeAuthors } from './authors'
 import { Model, componentOf, emptyCopy, lastEdit } from './model'
 import { Receipts } from './receipts'
 import { Permissions } from './roles'
@@ -83,9 +85,9 @@ export class RoomOracle {
   }
 
   /** Returns the part of a patch that a client may write. */
-  permitted(client: Pick<Client, 'name' | 'role' | 'writes'>, patch: Patch, state = this.now.snapshot.state): Patch {
+  permitted(client: Pick<Client, 'name' | 'role' | 'writes'>, patch: Patch, { state, authors }: Pick<Snapshot, 'state' | 'authors'> = this.now.snapshot): Patch {
     if (!client.writes) return {}
-    return this.backend.site.mode.roles ? new Permissions(state, this.now.snapshot.authors).permitted(client, patch) : patch
+    return this.backend.site.mode.roles ? new Permissions(state, authors).permitted(client, patch) : patch
   }
 
   /** Judges the room after a client's message. */
@@ -95,7 +97,7 @@ export class RoomOracle {
     if (frame.type === 'reconnect' && client instanceof Page && client.writes && roles[client.role]) {
       this.#returns.set(client, { page: client, held: this.heldBy(client, frame.lastTimestamp), pending: {}, refused: {} })
     }
-    const [patch] = frame.documentPatches ?? []
+    const [patch] = frame.documentPatches?.map((sent) => filtered(sent, (_, key) => !isMark(key))) ?? []
     if (!patch) return
     const [after, returned] = [await this.backend.document(), this.#returns.get(client)]
     if (!answered && after.timestamp === this.now.snapshot.timestamp) return
@@ -155,7 +157,8 @@ export class RoomOracle {
       const changes = (name: string, value: unknown) => !equal(value, this.now.view[key]?.[name]) || (!(name in (returned.refused[key] ?? {})) && name in (filled[key] ?? {}) && !equal(value, filled[key][name]))
       return filtered(answer[key] ?? {}, (value, name) => name in data && !isBufferDelta(value) && (whole || (name !== '_exists' && changes(name, value))))
     })
-    const taken = this.#edit({}, this.permitted(page, filtered(repeated, (data) => !isEmpty(data)), state), after)
+    const authors = { ...filtered(held?.snapshot.authors ?? {}, (name, id) => name === page.name && !Object.keys(after.state).some((key) => idOf(key) === id)), ...after.authors }
+    const taken = this.#edit({}, this.permitted(page, filtered(repeated, (data) => !isEmpty(data)), { state, authors }), after)
     returned.refusedInAnswer = mapValues(repeated, (data, key) => filtered(data, (_, name) => !(name in (taken[key] ?? {}))))
     this.taken.push(answer)
     this.#judge(after, { kind: 'resync', author: page.name, held, role: page.role, refused: returned.refused }, page.route.node, { returned, answer })
@@ -215,19 +218,23 @@ export class RoomOracle {
     const moved = Object.keys(filtered(returned?.pending ?? {}, ({ parent }, key) => parent && !returned?.refusedInAnswer?.[key]?.parent))
     const mustStay = ({ key, field, expected }: Difference) => returned && moved.length === 0 && field === 'parent' && expected === before.view[key]?.parent
     const ruled = found.filter((difference) => rules && !mustStay(difference) && rules.callsFor(difference, expected, view, cause.kind === 'restore'))
+    const unlocked: Difference[] = [] // the offline edits that a lost lock has not stopped, which count as new edits
     for (const difference of found) {
-      if (ruled.includes(difference) || this.#resendsClearedLink(difference, context.answer) || this.#resendsLeftOut(difference, context.answer) || (returned && this.#distrusts(returned) && this.#isAsPermitted(returned.page, difference, expected))) continue
+      if (ruled.includes(difference) || this.#resendsClearedLink(difference, context.answer) || this.#resendsLeftOut(difference, context.answer) || (returned && this.#distrusts(returned) && this.#isAsPermitted(returned.page, difference, expected, after))) continue
       const unchanged = equal(difference.actual, valueIn(before.view, difference.key, difference.field))
-      this.#excuse({ ...difference, ...context, timeline: this.timeline, before, after, cause, mode, unchanged })
+      const finding = { ...difference, ...context, timeline: this.timeline, before, after, cause, mode, unchanged }
+      this.#excuse(finding)
+      if (finding.field !== '_exists' && !unchanged && hidLostLock(finding)) unlocked.push(finding)
     }
     if (found.length > 0) this.model.adopt(found.map(({ key }) => key), view, before.copy, cause.held?.copy)
+    for (const { key, field, actual } of unlocked) this.model.edit({ [key]: { [field]: actual } })
     for (const { key } of ruled.filter(({ field }) => field === 'parent')) {
       const byOfflineEdit = moved.some((own) => after.timestamps?.[own]?.parent === after.timestamps?.[key].parent)
       this.model.edit({ [key]: { parent: null } }, byOfflineEdit ? undefined : cause.held?.copy.latest)
       if (cause.kind === 'resync') this.#clearedLinks.add(json([key, after.timestamps?.[key].parent]))
     }
     if (cause.kind === 'import') for (const { key } of ruled) this.#leftOut.add(json([key, after.timestamps?.[key]?._exists]))
-    if (mode.roles && cause.author) this.#judgeAuthors(after, view, cause)
+    if (mode.roles && cause.author) judgeAuthors(this.timeline, after, cause)
     this.timeline.add(after, view, this.model.room, cause)
   }
 
@@ -264,26 +271,10 @@ export class RoomOracle {
   }
 
   /** Reports whether a field is as it would be if the page had supplied a view by an ordinary edit, except that links to refused entities stay. */
-  #isAsPermitted(page: Page, { key, field, actual }: Difference, supplied: View): boolean {
+  #isAsPermitted(page: Page, { key, field, actual }: Difference, supplied: View, { authors }: Snapshot): boolean {
     const patch: Patch = {}
     for (const { key, field, actual } of differences(supplied, this.now.view)) patch[key] = { ...patch[key], ...(field === '_exists' && supplied[key]), [field]: actual }
-    const permitted = this.permitted(page, patch)[key] ?? {}
+    const permitted = this.permitted(page, patch, { ...this.now.snapshot, authors })[key] ?? {}
     return equal(actual, field in permitted ? patch[key][field] : valueIn(this.now.view, key, field))
-  }
-
-  /** An entity belongs to the subject that first created it, for good. */
-  #judgeAuthors({ authors = {} }: Snapshot, view: View, { kind, author, held }: Cause): void {
-    const { state, authors: before = {} } = this.now.snapshot
-    const known = new Set(Object.keys(state).map(idOf))
-    for (const id of new Set([...Object.keys(view).map(idOf), ...Object.keys(before)])) {
-      let expected: string | undefined = before[id]
-      if (!known.has(id) && id !== idOf(boardKey) && kind === 'edit' && author !== backendClient) expected = author
-      if (!known.has(id) && kind === 'resync') expected = held?.snapshot.authors?.[id]
-      if (authors[id] === expected) continue
-      // A restored document names its authors. In a new room, they replace the deleted room's authors.
-      if ((kind === 'create' || (!expected && (kind === 'restore' || kind === 'revert'))) && this.timeline.moments.some(({ snapshot }) => snapshot.authors?.[id] === authors[id])) continue
-      const failure = new Failure('authors', `${id} belongs to ${authors[id] ?? 'nobody'}, and was created by ${expected ?? 'nobody'}`)
-      this.allowances.excuse('author', { resent: kind === 'resync' && !known.has(id), actual: authors[id] }, failure)
-    }
   }
 }

@@ -1,7 +1,9 @@
 mode roles
 1. the node runs without a write-ahead log
 2. the backend creates the room from the template
-3. Sam connects
+3. Tess, Sam connect at the same time
 4. Sam adds {"note/Note":{"x":1,"y":2,"text":"new"}}
 5. every process is killed and started
-6. Sam connects
+6. Sam sets note/Note to {"text":"answer"}
+7. Tess connects
+8. Sam connects
