@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/patch"
@@ -52,8 +53,13 @@ func (in *Inbound) filter(s InboundSession, parser *protocol.Parser, text []byte
 	if err != nil { // the session has left
 		return text, m, nil
 	}
-	patches, err := in.askFilter(info, m.Document.Raw)
-	if err == nil && bytes.Equal(patches, m.Document.Raw) {
+	edits := m.Document
+	marks := patch.TakeMarks(&edits) // they are no edits, and a filter could refuse them as deletions
+	if len(edits.Patches) == 0 {
+		return text, m, nil
+	}
+	patches, err := in.askFilter(info, edits.Raw)
+	if err == nil && bytes.Equal(patches, edits.Raw) {
 		return text, m, nil
 	}
 	instead := &protocol.List{Raw: []byte("[]")}
@@ -65,6 +71,10 @@ func (in *Inbound) filter(s InboundSession, parser *protocol.Parser, text []byte
 	}
 	if err != nil {
 		in.config.Logger.Info("a change was refused by the filter", "room", info.Room, "session", info.ID, "client", info.Client)
+	}
+	if marks != nil && len(instead.Patches) > 0 {
+		instead.Patches[0] = slices.Concat(instead.Patches[0], marks)
+		patch.Reencode(instead)
 	}
 	text = patch.Rewrite(m, instead)
 	m, err = in.parse(s, parser, text)

@@ -96,8 +96,10 @@ func (w *write) applyWithinLimits() bool {
 	if s.limits.has(withAuthors) && len(w.Document.Patches) > 0 {
 		edit.Authors, edit.Reassigns = w.authors, w.authors != nil
 		edit.Authors.AddNew(s.doc, &w.Document, w.author)
-		if len(edit.Authors) > 0 && !w.DryRun && s.limits.needsMarks() {
-			s.assigned = append(s.assigned, edit.Authors)
+		if !w.DryRun && s.limits.needsMarks() {
+			for entity := range edit.Authors {
+				s.assigned = patch.With(s.assigned, []byte(entity))
+			}
 		}
 	}
 	if !w.From(patch.Recovered) && w.mayExceedLimits() {

@@ -1,9 +1,9 @@
 package engine
 
 import (
-	"bytes"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
@@ -12,14 +12,11 @@ import (
 )
 
 // A room that loses an entity loses its author too, and a role may allow the author more than other users. So the author's
-// clients are sent a mark: the deletion of the component ENTITY/weft:own, which never exists. A client shows no such deletion,
-// but keeps it, and includes it in its answer to a resync. No client learns who has made the other entities.
+// clients are sent a mark; see [patch.MarkSuffix]. A client shows no mark, but keeps it, and includes it in its answer to
+// a resync. No client learns who has made the other entities.
 
-const (
-	markSuffix = `/weft:own"`
-	// maxMissedMarks bounds the marks for a reconnect. The newest entities are marked, because a room loses those first.
-	maxMissedMarks = 2000
-)
+// maxMissedMarks bounds the marks for a reconnect.
+const maxMissedMarks = 2000
 
 // needsMarks reports whether a role depends on authors.
 func (l *Limits) needsMarks() bool { return l.hasRoles() && l.has(withMarks) && l.rules.UsesAuthors() }
@@ -27,56 +24,68 @@ func (l *Limits) needsMarks() bool { return l.hasRoles() && l.has(withMarks) && 
 // getsMarks reports whether a session is a page that has caught up.
 func (x *session) getsMarks() bool { return x.subject != "" && !x.silent && !IsBackend(x.id) }
 
+// sendMarks sends the marks for some entities. The message has a client id, because programs take a patch without a client
+// id for a correction.
+func (x *session) sendMarks(entities []string) {
+	var marks protocol.ComponentPatches
+	suffix := patch.MarkSuffix(x.subject)
+	for _, entity := range entities {
+		marks = append(marks, patch.Deletion(entity+suffix))
+	}
+	if marks != nil {
+		x.send(protocol.Broadcast([]byte(`"server"`), patch.Encode(patch.NonEmpty(marks)), nil, x.room.doc.Timestamp()))
+	}
+}
+
 // sendNewMarks sends the marks for the authors that the event has assigned. The marks follow the writer's ack, since
 // they advance a client's timestamp.
 func (s *State) sendNewMarks() {
-	marks := map[string]document.Parts{}
-	for _, authors := range s.assigned {
-		for _, entity := range patch.SortedKeys(authors) {
-			if author := authors[entity]; author == s.doc.Authors()[entity] {
-				marks[author.Value()] = append(marks[author.Value()], document.Missing(entity+markSuffix))
-			}
+	entities := map[string][]string{}
+	for _, entity := range patch.SortedKeys(s.assigned) {
+		if author := s.doc.Authors()[entity]; author != document.NoAuthor {
+			entities[author.Value()] = append(entities[author.Value()], entity)
 		}
 	}
-	for _, x := range s.roster.sortedIf(func(x *session) bool { return marks[x.subject] != nil && x.getsMarks() }) {
-		x.sendParts(marks[x.subject])
+	for _, x := range s.roster.sortedIf(func(x *session) bool { return entities[x.subject] != nil && x.getsMarks() }) {
+		x.sendMarks(entities[x.subject])
 	}
 }
 
-// sendMissedMarks sends the marks for the subject's entities that have changed after a timestamp.
+// sendMissedMarks sends the marks for the subject's entities that have changed after a timestamp. If there are too many, it
+// prefers the entities that exist, and then the newest, because a room loses those first.
 func (x *session) sendMissedMarks(since float64) {
-	author := document.AuthorNamed(x.subject)
-	if !x.room.limits.needsMarks() || !x.getsMarks() || author == document.NoAuthor || x.InlineDiffsLeft() < 0 {
+	if !x.room.limits.needsMarks() || !x.getsMarks() || x.InlineDiffsLeft() < 0 {
 		return
 	}
-	var marks document.Parts
-	marked := map[string]bool{}
+	var deleted, live []string
+	author := document.AuthorNamed(x.subject)
 	for c := range x.room.doc.Components().OnPagesAfter(since) {
-		if c.Author() != author || !c.WrittenAfter(int64(since)) {
-			continue
-		}
-		if entity := patch.GroupOf(c.Key); !marked[entity] {
-			marked[entity], marks = true, append(marks, document.Missing(entity+markSuffix))
+		switch {
+		case c.Author() != author || author == document.NoAuthor || !c.WrittenAfter(int64(since)):
+		case c.IsLive():
+			live = append(live, patch.GroupOf(c.Key))
+		default:
+			deleted = append(deleted, patch.GroupOf(c.Key))
 		}
 	}
-	x.sendParts(marks[max(0, len(marks)-maxMissedMarks):])
+	entities := map[string]bool{}
+	for _, entity := range slices.Backward(append(deleted, live...)) {
+		if entities[entity] = true; len(entities) == maxMissedMarks {
+			break
+		}
+	}
+	x.sendMarks(patch.SortedKeys(entities))
 }
 
-// takeMarks removes the marks from a client's patches, and returns their entities. Any message may have marks, because
+// takeMarks takes all marks out of a client's message, and notes those of its subject. Any message may have marks, because
 // a client repeats an unacknowledged answer as an edit.
-func takeMarks(l *protocol.List) (entities map[string]bool) {
-	isMark := func(key []byte) bool { return bytes.HasSuffix(key, []byte(markSuffix)) }
-	hasMark := func(entries protocol.ComponentPatches) bool {
-		return slices.ContainsFunc(entries, func(p protocol.ComponentPatch) bool { return isMark(p.Key) })
+func (w *write) takeMarks() {
+	patch.TakeMarks(&w.Correct)
+	for _, p := range patch.TakeMarks(&w.Document) {
+		if key := string(p.Key); strings.HasSuffix(key, patch.MarkSuffix(w.author)) {
+			w.marked = patch.WithEntity(w.marked, key)
+		}
 	}
-	if !slices.ContainsFunc(l.Patches, hasMark) {
-		return nil
-	}
-	entities = map[string]bool{}
-	for _, p := range patch.TakeOut(l, isMark) {
-		patch.WithEntity(entities, string(p.Key))
-	}
-	return entities
 }
 
 // reclaim makes the writer of an answer the author of the entities that it has marked. The entities that are back already get

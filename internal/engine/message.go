@@ -23,7 +23,7 @@ func (x *session) receive(m *protocol.Message) {
 		x.becomeModule()
 		x.greet()
 	}
-	w, patches := &x.room.write, len(m.Document.Patches) // before the marks are taken out
+	w, patches, corrections := &x.room.write, len(m.Document.Patches), len(m.Correct.Patches) // before the marks are taken out
 	w.init(x, m)
 	foreign, released := x.room.presence.foreign(x.client, &m.Presence), x.view.Receive(&w.Write)
 	switch {
@@ -31,9 +31,9 @@ func (x *session) receive(m *protocol.Message) {
 		x.receiveReconnect(w)
 	case x.resync != nil && !w.ReadOnly && patch.AnswersResync(m) && patches == 1 && x.room.limits.has(withResyncMerge):
 		x.receiveAnswer(w)
-	case x.isModule() && patches+len(m.Correct.Patches) > 0:
+	case x.isModule() && patches+corrections > 0:
 		x.receiveFromModule(w)
-	case m.HasPatches() || patches+len(m.Correct.Patches) > 0:
+	case m.HasPatches() || patches+corrections > 0:
 		x.receivePatch(w)
 	}
 	if x.cause == "" { // the session is still open
@@ -113,8 +113,8 @@ func (x *session) answerReconnect(w *write, agreed float64) {
 		x.correct(w)
 	}
 	x.sendParts(x.view.CaughtUp(&w.Write, agreed))
-	x.sendMissedMarks(w.Since)
 	x.send(protocol.Synced(s.doc.Timestamp()))
+	x.sendMissedMarks(w.Since)
 }
 
 // receiveAnswer takes the answer to a resync as two writes: the state that the room had lost, and the client's own

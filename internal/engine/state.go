@@ -32,8 +32,8 @@ type State struct {
 	out        outbox
 	violations []rules.Violation
 	violator   string
-	merged     bool               // the event was the answer to a resync
-	assigned   []document.Authors // by each write, if clients need marks
+	merged     bool            // the event was the answer to a resync
+	assigned   map[string]bool // the entities that have got an author, if clients need marks
 
 	// These are reused for each message, to save allocations and stack.
 	write   write

@@ -46,7 +46,7 @@ func (w *write) init(x *session, m *protocol.Message) {
 	*w = write{}
 	w.Message, w.ReadOnly, w.room, w.session, w.size, w.author = m, !x.MayWrite(), s, x, len(m.Document.Raw), x.subject
 	if s.limits.has(withMarks) {
-		w.marked = takeMarks(&m.Document)
+		w.takeMarks()
 	}
 	if w.ReadOnly || !s.limits.hasRoles() || IsBackend(x.id) {
 		return

@@ -1,6 +1,6 @@
 // The signs by which the table knows the cause of a wrong outcome. Most are in the frames that a page has exchanged since the last check.
 import { isBufferDelta } from '@woven-ecs/canvas-store'
-import { boardKey } from './app'
+import { blankBoard, boardKey } from './app'
 import { isAnswer } from './browser/page'
 import type { Logged, Page } from './browser/page'
 import type { RoomFinding } from './oracle/room'
@@ -109,6 +109,12 @@ export function suppliedUncorrectedEdit({ key, field, actual, unchanged, returne
   if (!returned || !(equal(actual, supplied) || isCleaned(field, supplied, actual) || (unchanged && isLax(field, supplied)))) return false
   const refusedOffline = wasCutOff(returned.page, key, field, supplied) && !timeline.moments.some(({ view }) => equal(supplied, valueIn(view, key, field)))
   return refusedOffline || leftUnjudged(returned.page, key, field)
+}
+
+/** The page's connection ended before it was sent a recreated singleton whole. So its answer does not show that it lacks a field, whose removal the room has lost. */
+export function missedWholeSingleton({ page, key, field, actual, timeline }: ScreenFinding): boolean {
+  if (key !== boardKey || actual !== blankBoard[field] || !page.cutOff.some((patch) => key in patch)) return false
+  return timeline.moments.some(({ author, held }) => author === page.name && held?.lost && lacks(held, key, field))
 }
 
 /** The room has just taken such a refused offline edit from the page's storage, while the correction had already reset the page's screen. */

@@ -73,7 +73,7 @@ export const table = {
   'frames-cross': { limit: 'two pages, or a page and a backend, put two frames into each other within one round trip', cycle: signs.linksCrossed },
   'correction-cut-off': {
     limit: "the connection ends before Weft has corrected a page's refused or conflicting edit",
-    screen: (finding) => signs.leftUnjudged(finding.page, finding.key, finding.field) || signs.suppliedUnshownEdit(finding),
+    screen: (finding) => signs.leftUnjudged(finding.page, finding.key, finding.field) || signs.suppliedUnshownEdit(finding) || signs.missedWholeSingleton(finding),
     room: signs.suppliedUncorrectedEdit,
   },
   'export-of-lost-edits': { limit: 'you import an export with edits that Redis lost right after the export' },

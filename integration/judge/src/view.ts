@@ -105,4 +105,4 @@ export function ancestors(view: View, id: string): string[] {
 export const inCycles = (view: View): string[] => Object.keys(view).filter((key) => view[key].parent && ancestors(view, idOf(key)).includes(idOf(key)))
 
 /** Reports whether a key is the mark by which a page knows its user's entity. No document has such a key. */
-export const isMark = (key: string): boolean => kindOf(key) === 'weft:own'
+export const isMark = (key: string): boolean => key.includes('/weft:own:')

@@ -10,7 +10,7 @@ import (
 
 // Author is the subject that first created an entity. Each component and tombstone of the entity carries the
 // author, so that every copy of them has it. Stored JSON lists authors under "authors", and a change lists the
-// authors that it assigned. Clients are never sent authors.
+// authors that it assigned. A client is never told the authors of other users' entities.
 type Author = unique.Handle[string]
 
 // NoAuthor is the author of an entity that belongs to nobody.

@@ -10,6 +10,7 @@
 //
 //	list.go     parsing, walking, filtering and encoding lists
 //	key.go      keys, entities, and the special fields _exists and _version
+//	mark.go     the entries by which a client knows its user's entities
 //	write.go    Write and its Origin
 //	message.go  encoding a whole message, for a node that changes it before the room gets it
 package patch

@@ -240,7 +240,7 @@ export class Page implements Client {
   }
 
   received(frame: Frame): void {
-    if (Object.keys(frame.documentPatches?.[0] ?? {}).some(isMark)) return // marks cross no edit, and excuse nothing
+    if (frame.documentPatches?.every((patch) => !isEmpty(patch) && Object.keys(patch).every(isMark))) return // marks cross no edit, and excuse nothing
     const waiting = this.insides.websocketAdapter.pendingDocumentPatches
     for (const patch of frame.documentPatches ?? []) for (const key in patch) if (patch[key]._exists === false && waiting.some((earlier) => earlier[key]?._exists)) this.cancelled.add(key)
     this.log.push({ ...frame, sent: false, silence: clock.now - this.#sentAt, unsent: this.unsent })

@@ -1,0 +1,40 @@
+package patch
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// A mark is the deletion of the component ENTITY/weft:own:HASH, which never exists. It tells a client that the entity is its
+// user's. The hash is that of the subject, because the next user of a computer may find the same stored copy.
+const markName = "/weft:own:"
+
+// MarkSuffix returns how the keys of a subject's marks end.
+func MarkSuffix(subject string) string {
+	return fmt.Sprintf(`%s%08x"`, markName, uint32(Hash([]byte(subject), nil)))
+}
+
+func isMark(key []byte) bool {
+	return bytes.HasSuffix(key[:max(0, len(key)-len(`01234567"`))], []byte(markName))
+}
+
+// TakeMarks takes the marks out of a list as [TakeOut] does, and returns them. A copy of the list keeps its marks.
+func TakeMarks(l *protocol.List) (marks protocol.ComponentPatches) {
+	for _, p := range Entries(l) {
+		if isMark(p.Key) {
+			marks = append(marks, Deletion(string(p.Key)))
+		}
+	}
+	if marks == nil {
+		return nil
+	}
+	l.Patches = slices.Clone(l.Patches)
+	for i, entries := range l.Patches {
+		l.Patches[i] = slices.Clone(entries)
+	}
+	TakeOut(l, isMark)
+	return marks
+}
