@@ -9,7 +9,7 @@ import type { Mode } from './modes'
 import type { RoomFinding } from './oracle/room'
 import type { ScreenFinding } from './oracle/screen'
 import * as signs from './signs'
-import { equal, hasEntity, isLink } from './view'
+import { hasEntity, isLink } from './view'
 
 /** The kinds of wrong outcome that an entry can cover. */
 export interface Findings {
