@@ -57,11 +57,14 @@ func (x *session) sendMissedMarks(since float64) {
 	if !x.room.limits.needsMarks() || !x.getsMarks() || x.InlineDiffsLeft() < 0 {
 		return
 	}
-	var deleted, live []string
 	author := document.AuthorNamed(x.subject)
+	if author == document.NoAuthor {
+		return
+	}
+	var deleted, live []string
 	for c := range x.room.doc.Components().OnPagesAfter(since) {
 		switch {
-		case c.Author() != author || author == document.NoAuthor || !c.WrittenAfter(int64(since)):
+		case c.Author() != author || !c.WrittenAfter(int64(since)):
 		case c.IsLive():
 			live = append(live, patch.GroupOf(c.Key))
 		default:
@@ -81,8 +84,13 @@ func (x *session) sendMissedMarks(since float64) {
 // a client repeats an unacknowledged answer as an edit.
 func (w *write) takeMarks() {
 	patch.TakeMarks(&w.Correct)
-	for _, p := range patch.TakeMarks(&w.Document) {
-		if key := string(p.Key); strings.HasSuffix(key, patch.MarkSuffix(w.author)) {
+	marks := patch.TakeMarks(&w.Document)
+	if marks == nil {
+		return
+	}
+	suffix := patch.MarkSuffix(w.author)
+	for _, p := range marks {
+		if key := string(p.Key); strings.HasSuffix(key, suffix) {
 			w.marked = patch.WithEntity(w.marked, key)
 		}
 	}

@@ -157,3 +157,12 @@ func Keys(l *protocol.List) (keys map[string]bool) {
 func Deletion(key string) protocol.ComponentPatch {
 	return protocol.ComponentPatch{Key: []byte(key), Exists: protocol.Deletes, Fields: ExistsFalse}
 }
+
+// Clone returns a copy of a list from which entries may be removed in place.
+func Clone(l *protocol.List) *protocol.List {
+	copied := &protocol.List{Raw: l.Raw, Deltas: l.Deltas}
+	for _, entries := range l.Patches {
+		copied.Patches = append(copied.Patches, slices.Clone(entries))
+	}
+	return copied
+}

@@ -3,7 +3,6 @@ package patch
 import (
 	"bytes"
 	"fmt"
-	"slices"
 
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -31,10 +30,7 @@ func TakeMarks(l *protocol.List) (marks protocol.ComponentPatches) {
 	if marks == nil {
 		return nil
 	}
-	l.Patches = slices.Clone(l.Patches)
-	for i, entries := range l.Patches {
-		l.Patches[i] = slices.Clone(entries)
-	}
+	l.Patches = Clone(l).Patches
 	TakeOut(l, isMark)
 	return marks
 }

@@ -27,7 +27,6 @@ package policy
 
 import (
 	"iter"
-	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
@@ -131,13 +130,4 @@ func (c *Checker) report(v rules.Violation) { c.refuse(Refusal{Violation: &v}) }
 // withPatches returns a copy of a list with other patches.
 func withPatches(l *protocol.List, patches []protocol.ComponentPatches) *protocol.List {
 	return &protocol.List{Patches: patches, Raw: patch.Encode(patches), Deltas: l.Deltas}
-}
-
-// clone returns a copy of a list from which entries may be removed in place.
-func clone(l *protocol.List) *protocol.List {
-	copied := &protocol.List{Raw: l.Raw, Deltas: l.Deltas}
-	for _, entries := range l.Patches {
-		copied.Patches = append(copied.Patches, slices.Clone(entries))
-	}
-	return copied
 }

@@ -30,7 +30,7 @@ func (c *Checker) limitEntities() {
 		}
 	}
 	if c.write.Sanitize {
-		c.verdict.Document, c.verdict.ExcessEntities = clone(l), len(excess)
+		c.verdict.Document, c.verdict.ExcessEntities = patch.Clone(l), len(excess)
 		patch.TakeOut(c.verdict.Document, func(key []byte) bool { return excess[patch.GroupOf(string(key))] })
 	}
 }
@@ -128,6 +128,6 @@ func (c *Checker) limitPresence() {
 		c.report(tooMany(p.Key, most))
 		return c.write.Sanitize
 	}
-	c.verdict.Presence = clone(c.verdict.Presence)
+	c.verdict.Presence = patch.Clone(c.verdict.Presence)
 	patch.Omit(c.verdict.Presence, excess)
 }

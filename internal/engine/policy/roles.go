@@ -196,7 +196,7 @@ func (c *Checker) keepPresenceApart() {
 		}
 	}
 	if found && c.write.Sanitize {
-		c.verdict.Presence = clone(c.verdict.Presence)
+		c.verdict.Presence = patch.Clone(c.verdict.Presence)
 		patch.Omit(c.verdict.Presence, inDocument)
 	}
 }
