@@ -32,3 +32,23 @@ func TestMarksPassByTheFilter(t *testing.T) {
 		})
 	}
 }
+
+func TestFilterSeesContentUnderTheKeyOfAMark(t *testing.T) {
+	for _, content := range []string{`{"_exists":true,"t":"rude"}`, `{"_exists":false,"t":"rude"}`, `{"t":"rude"}`} {
+		var seen bool
+		filter := func(_ context.Context, _ SessionInfo, patches json.RawMessage) (json.RawMessage, error) {
+			seen = bytes.Contains(patches, []byte("rude"))
+			return patches, nil
+		}
+		managed(t, Config{FilterPatch: filter}, func(t *testing.T, m *Manager) {
+			s, err := m.Connect(t.Context(), "r", ConnectOptions{Socket: &fakeSocket{}, Client: "c", Grant: Grant{Permission: ReadWrite, Subject: "sam"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			receive(s, `{"type":"patch","messageId":"c-1","documentPatches":[{"n`+patch.MarkSuffix("sam")+`:`+content+`}]}`)
+			if !seen {
+				t.Errorf("the filter did not get %s", content)
+			}
+		})
+	}
+}

@@ -55,6 +55,9 @@ func (in *Inbound) filter(s InboundSession, parser *protocol.Parser, text []byte
 	}
 	edits := m.Document
 	marks := patch.TakeMarks(&edits) // they are no edits, and a filter could refuse them as deletions
+	if slices.ContainsFunc(marks, func(p protocol.ComponentPatch) bool { return p.Exists != protocol.Deletes || len(p.Fields) > 1 }) {
+		edits, marks = m.Document, nil // a room of an edition without marks would pass that content on
+	}
 	if len(edits.Patches) == 0 {
 		return text, m, nil
 	}

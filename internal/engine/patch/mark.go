@@ -24,7 +24,7 @@ func isMark(key []byte) bool {
 func TakeMarks(l *protocol.List) (marks protocol.ComponentPatches) {
 	for _, p := range Entries(l) {
 		if isMark(p.Key) {
-			marks = append(marks, Deletion(string(p.Key)))
+			marks = append(marks, *p)
 		}
 	}
 	if marks == nil {
