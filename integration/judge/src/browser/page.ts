@@ -133,6 +133,11 @@ export class Page implements Client {
     return this.insides.historyAdapter.undoStack.at(-1)?.inverse
   }
 
+  /** Whether its socket has yet to open. The client's `disconnect` does not close such a socket. */
+  get connecting(): boolean {
+    return this.online && !this.traits.module && !this.insides.websocketAdapter.isOnline
+  }
+
   /** Whether an edit waits for the client's send interval. */
   get buffering(): boolean {
     return this.online && this.insides.websocketAdapter.documentSendBuffer.length > 0

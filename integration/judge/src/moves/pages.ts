@@ -104,6 +104,7 @@ export const route = move('{page} will reach node {number} in {number} ms, and g
 export const goOffline = move('{page} goes offline', async (story, page) => {
   needOnline(page)
   needShown(page)
+  need(!page.connecting, `${page.name} is still connecting`)
   await story.disconnect([page])
 })
 

@@ -155,7 +155,7 @@ export class RoomOracle {
       if (key === boardKey && this.now.view[key] && !this.now.snapshot.state[key]._exists) return {} // an update has created it, and so was taken
       const whole = data._exists === false || (data._exists && !filled[key])
       const reclaimed = after.authors?.[idOf(key)] !== this.now.snapshot.authors?.[idOf(key)] // the edit was refused while the entity had no author
-      const changes = (name: string, value: unknown) => !equal(value, this.now.view[key]?.[name]) || ((reclaimed || !(name in (returned.refused[key] ?? {}))) && name in (filled[key] ?? {}) && !equal(value, filled[key][name]))
+      const changes = (name: string, value: unknown) => !equal(value, this.now.view[key]?.[name]) || (name in (returned.refused[key] ?? {}) ? reclaimed : name in (filled[key] ?? {}) && !equal(value, filled[key][name]))
       return filtered(answer[key] ?? {}, (value, name) => name in data && !isBufferDelta(value) && (whole || (name !== '_exists' && changes(name, value))))
     })
     const authors = { ...filtered(held?.snapshot.authors ?? {}, (name, id) => name === page.name && !Object.keys(after.state).some((key) => idOf(key) === id)), ...after.authors }
