@@ -155,13 +155,16 @@ func TestNextOwnerRevealsLostOutputs(t *testing.T) {
 	a, b, name := pair(t, r.Addr, func(c *Config) { c.noLinks = true }, func(c *Config) { c.Redis.Addrs = []string{addr} })
 	writer, viewer := visit(t, a, name, "writer"), visit(t, b, name, "viewer")
 
+	edge := b.life.Load()
 	g.hold(true)
-	writer.drawn("read") // ends the edge's blocking read
-	poll.Until(t, "the update to be stored", func() bool { return outboxFlushed(a) })
+	writer.drawn("unblocks") // ends the edge's blocking read
+	// The ack may come before the update enters the outbox, so an empty outbox proves nothing.
+	poll.Until(t, "the update to be stored", func() bool {
+		return strings.Contains(fmt.Sprint(r.XRange(t.Context(), edge.Keys.Out(edge.ID), "-", "+").Val()), `"unblocks"`)
+	})
 	writer.drawn("lost")
 	trimmed(t, r, name)
 	crash(a)
-	edge := b.life.Load()
 	if err := r.Del(t.Context(), edge.Keys.Out(edge.ID), edge.Keys.OutMeta(edge.ID)).Err(); err != nil {
 		t.Fatal(err)
 	}
