@@ -129,9 +129,13 @@ func (s *settling) keep(target *entity, reference *write) {
 }
 
 // giveUp keeps a write that has removed a reference. The component's other fields stay too, because a position only
-// makes sense with its parent. If the write is a deletion, the rest of the entity stays deleted.
+// makes sense with its parent. If the write is a deletion, the rest of the entity stays deleted, unless the component
+// has been created again. That creation then stays, or the revert would itself delete the component.
 func (s *settling) giveUp(c *component, w *write) {
-	if s.raise(c, w.last); c.lives() {
+	if s.raise(c, w.last); !c.lives() && c.existence.isSet() {
+		s.raise(c, c.existence.first)
+	}
+	if c.lives() {
 		return
 	}
 	for _, key := range patch.SortedKeys(c.entity.components) {

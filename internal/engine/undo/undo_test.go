@@ -22,13 +22,14 @@ func TestWhatARevertOfBobKeeps(t *testing.T) {
 		"a creation":        {[]string{"bob" + note, `ada{"other/b":{"_exists":true}}`}, `{"a/b":{"_exists":false}}`, ""},
 		"an adopted entity": {[]string{"bob" + note, `ada{"a/b":{"x":3}}`}, "", `"a/b"`},
 		"a linked entity":   {[]string{"bob" + note, "ada" + arrow}, "", `"a/b"`},
+		"a second creation": {[]string{"ada" + note, "ada" + arrow, `bob{"arrow/b":{"_exists":false}}`, `bob{"arrow/b":{"_exists":true,"to":null}}`, `ada{"a/b":{"_exists":false}}`}, "", `"arrow/b"`},
 	} {
 		for _, late := range []bool{false, true} { // whether Ada's last change comes after the plan
 			d, planner := document.New(), NewPlanner(nil)
 			for i, line := range c.history {
 				change := &document.Change{Before: int64(i), Timestamp: int64(i + 1), Kind: document.ChangeEdit, Subject: line[:3], Patches: []byte("[" + line[3:] + "]")}
 				enginetest.Compare(t, name, d.Replay(change), nil)
-				if !late || i == 0 || change.By("bob") {
+				if !late || i < len(c.history)-1 || change.By("bob") {
 					enginetest.Compare(t, name, planner.Follow(change, change.By("bob")), nil)
 				}
 			}
