@@ -71,7 +71,7 @@ export class Page implements Client {
   returnedWith: Patch = {}
   /** The same for its previous connection, if that ended before a patch. */
   returnedEarlierWith: Patch = {}
-  /** The offline edits of the connections that ended before a patch, and before an idle page must be corrected. No later session knows of those edits. */
+  /** The offline edits of the connections that ended before a patch was acknowledged, and before an idle page must be corrected. No later session knows of those edits. */
   cutOff: Patch[] = []
   /** The edits that were acknowledged or crossed just before its connection ended, so that its screen was not judged after them. */
   unjudged: Patch[] = []
@@ -82,6 +82,8 @@ export class Page implements Client {
   /** The keys of the frames that its stored copy had in a cycle, if the page had created one of those frames offline, as by an undo. */
   loadedCycles: string[] = []
 
+  /** Like `returnedWith`, but until that patch is acknowledged, because the corrections come with the ack. */
+  #uncorrected: Patch = {}
   #singletonEditCutOff = false
   #sentAt = 0
   #returnedAt = 0
@@ -237,15 +239,17 @@ export class Page implements Client {
     this.#sentAt = clock.now
     if (frame.type !== 'patch') this.role = this.traits.role ?? defaultRole
     if (frame.type === 'reconnect') [this.returnedEarlierWith, this.returnedWith, this.#returnedAt] = [this.returnedWith, frame.documentPatches?.[0] ?? {}, clock.now]
+    if (frame.type === 'reconnect') this.#uncorrected = this.returnedWith
     if (frame.type === 'patch' && !isAnswer(frame)) this.returnedWith = {}
   }
 
   closed(): void {
-    if (clock.now - this.#returnedAt < correctedWithin) this.cutOff.push(this.returnedWith)
+    if (clock.now - this.#returnedAt < correctedWithin) this.cutOff.push(this.#uncorrected)
   }
 
   received(frame: Frame): void {
     if (frame.documentPatches?.every((patch) => !isEmpty(patch) && Object.keys(patch).every(isMark))) return // marks cross no edit, and excuse nothing
+    if (frame.type === 'ack' && !isAnswer(frame)) this.#uncorrected = {}
     const waiting = this.insides.websocketAdapter.pendingDocumentPatches
     for (const patch of frame.documentPatches ?? []) for (const key in patch) if (patch[key]._exists === false && waiting.some((earlier) => earlier[key]?._exists)) this.cancelled.add(key)
     this.log.push({ ...frame, sent: false, silence: clock.now - this.#sentAt, unsent: this.unsent })
