@@ -35,12 +35,14 @@ export const restoreMoment = move('the backend restores the moment after line {m
 
 async function restorePart(story: Story, moment: Moment, keys: string[] | undefined, onlyDeleted: boolean): Promise<void> {
   const [then, now] = [moment.view, story.now.view]
+  const { state } = story.now.snapshot
+  const differs = (key: string) => !equal(then[key], now[key]) || (key !== boardKey && !equal(moment.snapshot.state[key], state[key]))
   await undoing(story, 'restore', { ...when(story, moment), keys, onlyDeleted })
   const restored = (keys ?? Object.keys(then)).filter((key) => (onlyDeleted ? !now[key] : key !== boardKey || then[key]))
   await story.oracle.changed('restore', (model) => {
     model.rewrite(restored, then)
-    // A component that differs is written whole, so no lost edit comes back into it.
-    model.edit(filtered(then, (fields, key) => restored.includes(key) && !equal(fields, now[key])))
+    // A component that differs, if only in its version, is written whole, so no lost edit comes back into it.
+    model.edit(filtered(then, (_, key) => restored.includes(key) && differs(key)))
   })
 }
 
