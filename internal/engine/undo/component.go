@@ -62,7 +62,7 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 		top := u.history(c, field)
 		w := top.then(by, u.valueOf(t.after, field), version)
 		// If the deletion has reset a field, undoing the deletion undoes that too, even where the value is the same.
-		if reset := t.flips() && top.previous != nil && top.by == c.existence.previous.by; !reset && w.equals(top) {
+		if !top.reset && w.equals(top) {
 			continue
 		}
 		if by.continues(top.by) && top.first > c.entity.sealed {
@@ -96,7 +96,7 @@ func (u *Planner) recordExistence(c *component, t *touch, by *change) {
 	for field, top := range c.fields { // undoing a creation undoes the edits since
 		if then := top.at(w.back.first); then != top {
 			c.fields[field] = top.then(by, then.value, then.version)
-			c.fields[field].back = then
+			c.fields[field].back, c.fields[field].reset = then, true
 			u.grow(c, document.PerField)
 		}
 	}

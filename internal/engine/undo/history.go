@@ -20,6 +20,8 @@ type write struct {
 	// back is the earlier write whose value this write has brought back, by a restore, a revert or its author's own
 	// undo. The work between the two is undone, and stands in nobody's way.
 	back *write
+	// reset is set if a deletion has brought the value back. The document never had that state, so no write returns to it.
+	reset bool
 }
 
 // change is the part of a [document.Change] that writes refer to.
@@ -126,6 +128,9 @@ type absence func(entity string, at int64) bool
 func (w *write) findBack(gone absence) {
 	if w.back = w.broughtBack(gone); w.back == nil && w.previous.equals(w) {
 		w.back = w.previous
+	}
+	for w.back != nil && w.back.reset {
+		w.back = w.back.back
 	}
 }
 
