@@ -14,6 +14,11 @@ import (
 func TestEveryNodeReportsEvents(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t)
+	// Node a may find b's release in Redis before b's message arrives. That claim must not be merged with a's first claims.
+	poll.Until(t, "a to report its first claims", func() bool {
+		events, err := a.Events(t.Context(), "")
+		return err == nil && has(events, "a", journal.Ownership, "claimed while unowned", "")
+	})
 	left := b.life.Load().ID
 	b.config.Journal.Note(journal.Entry{Kind: journal.Refused, Cause: "banned", Count: 3})
 	if err := b.Leave(t.Context(), protocol.CloseRestart); err != nil {
@@ -34,7 +39,7 @@ func TestEveryNodeReportsEvents(t *testing.T) {
 		return moved > 0 && has(all, "b", journal.Node, "left", left) && has(all, "b", journal.Refused, "banned", "") &&
 			has(all, "a", journal.Node, "joined", a.life.Load().ID) && has(all, "b", journal.Ownership, "handed over", "")
 	})
-	first := slices.IndexFunc(all, func(e journal.Entry) bool { return e.Cause == "claimed while unowned" })
+	first := slices.IndexFunc(all, func(e journal.Entry) bool { return e.Node == "a" && e.Cause == "claimed while unowned" })
 	if first < 0 || len(all[first].Partitions) == 0 || all[first].Count > replog.Partitions {
 		t.Errorf("a began with %+v", all[max(0, first)])
 	}
