@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"sort"
 
@@ -59,8 +60,27 @@ func (h *History) plan(ctx context.Context, room string, span Span, authors []Au
 		return plan{}, err
 	}
 	defer t.end()
-	p := &planner{task: t, Span: span, authors: selectionOf(authors...), outline: o, behind: true, past: engine.Past{From: o.Latest.Timestamp}}
-	p.undo, p.unknown = undo.NewPlanner(rules.Current(h.config.Rooms.Rules)), map[string]meta.Touch{}
+	p, err := t.replay(ctx, o, span, authors, upto)
+	if err != nil {
+		return plan{}, err
+	}
+	text, skipped := p.undo.Plan()
+	unknown, past, absent := p.unknown, p.past, p.absent
+	if earlier := p.repeats(); earlier != nil && string(text) != undo.EmptyPlan {
+		if p, err = t.replay(ctx, o, span, authors, Timestamp(earlier.Before)); err != nil {
+			return plan{}, err
+		}
+		if left, done := p.undo.DoneBy(earlier); done {
+			text, skipped = []byte(undo.EmptyPlan), left
+		}
+	}
+	return plan{text, slices.AppendSeq(skipped, maps.Keys(unknown)), past, absent}, nil
+}
+
+// replay returns a planner that has taken the history up to a moment.
+func (t *task) replay(ctx context.Context, o Outline, span Span, authors []Author, upto Moment) (p *planner, err error) {
+	p = &planner{task: t, Span: span, authors: selectionOf(authors...), outline: o, behind: true, past: engine.Past{From: o.Latest.Timestamp}}
+	p.undo, p.unknown = undo.NewPlanner(rules.Current(t.config.Rooms.Rules)), map[string]meta.Touch{}
 	if len(authors) > 1 {
 		p.absent = slices.Clone(authors)
 	}
@@ -71,14 +91,23 @@ func (h *History) plan(ctx context.Context, room string, span Span, authors []Au
 		err = p.jump(ctx, upto, false)
 	}
 	if err != nil {
-		return plan{}, err
+		return nil, err
 	}
 	if p.deletion != nil && !p.past.Revives {
 		p.undo.EndRoom(p.deletion.Timestamp)
 	}
 	p.past.Upto = p.undo.Timestamp()
-	text, skipped := p.undo.Plan()
-	return plan{text, slices.AppendSeq(skipped, maps.Keys(p.unknown)), p.past, p.absent}, nil
+	return p, nil
+}
+
+// repeats returns [undo.Planner.LastRevert] if that revert was about the same changes.
+func (p *planner) repeats() *Change {
+	if c := p.undo.LastRevert(); c != nil {
+		if s := document.SourceOf(c); s != nil && s.From == p.past.From && reflect.DeepEqual(s.Selection, p.past.Undoes) {
+			return c
+		}
+	}
+	return nil
 }
 
 // scan takes the changes from the span's beginning on.

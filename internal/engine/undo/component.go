@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -14,7 +15,8 @@ type component struct {
 	key       string
 	entity    *entity
 	existence *write
-	// resumed is the earlier life to which a foreign restore or revert has returned the component while it existed.
+	// resumed is like existence, but also has the foreign restores and reverts of the live component, which may have
+	// returned it to an earlier life. It is nil until the first such change.
 	resumed *write
 	base    *document.Component // the values with which the histories begin; nil after [Planner.Shrink]
 	fields  map[string]*write   // only the fields that have changed
@@ -45,10 +47,12 @@ func (c *component) names() []string {
 
 // record adds a change of a component to its histories.
 func (u *Planner) record(c *component, t *touch, by *change) {
+	if t.flips() && c.resumed != nil || !t.flips() && by.undoes() && by.source != nil && !by.selected {
+		c.resumed, u.size = cmp.Or(c.resumed, c.existence).then(by, existence(t.after != nil), value.Value{}), u.size+document.PerField
+		c.resumed.findBack(u.gone)
+	}
 	if t.flips() {
 		u.recordExistence(c, t, by)
-	} else if by.undoes() && by.source != nil && !by.selected {
-		c.resumed = c.existence.then(by, exists, value.Value{}).broughtBack(u.gone)
 	}
 	if t.after == nil {
 		return
@@ -83,7 +87,7 @@ func (u *Planner) recordExistence(c *component, t *touch, by *change) {
 	if by.undoes() || c.existence.first > u.floor {
 		w.findBack(u.gone)
 	}
-	c.existence, c.resumed, u.size = w, nil, u.size+document.PerField
+	c.existence, u.size = w, u.size+document.PerField
 	if c.base == nil {
 		c.base = t.after
 	}

@@ -17,6 +17,7 @@
 //	references.go  the selected work that stays so that no reference between entities breaks
 //	trees.go       the frames that carry an arrow's ends, and the selected moves that stay so that no cycle closes
 //	plan.go        the plan's text, and the keys that it skips
+//	repeat.go      recognizes that an earlier revert has carried out the plan
 //	rebase.go      the selected work that stays because of changes after the plan
 //	updates.go     which components a revert writes whole
 //

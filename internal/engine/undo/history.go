@@ -59,6 +59,14 @@ func (w *write) equals(other *write) bool {
 	return w.value.Identical(other.value) && (!w.isSet() || value.SameVersion(w.version, other.version))
 }
 
+// lastStored returns the value that the document had last.
+func (w *write) lastStored() value.Value {
+	for w.reset {
+		w = w.previous
+	}
+	return w.value
+}
+
 // then returns the write that follows w.
 func (w *write) then(by *change, v, version value.Value) *write {
 	return &write{value: v, version: version, first: by.timestamp, last: by.timestamp, by: by, previous: w}
@@ -99,6 +107,14 @@ func (w *write) origin() *write {
 	return w
 }
 
+// originAfter is like origin, but goes back only to writes after a timestamp.
+func (w *write) originAfter(timestamp int64) *write {
+	for w.back != nil && w.back.first > timestamp {
+		w = w.back
+	}
+	return w
+}
+
 // standing returns the latest foreign write that has not been undone, or else the history's beginning.
 func (w *write) standing() *write {
 	rest, _ := w.without(0)
@@ -121,8 +137,9 @@ func (w *write) until(timestamp int64, then *write) *write {
 	return &part
 }
 
-// absence reports whether an entity was missing at a timestamp.
-type absence func(entity string, at int64) bool
+// absence reports whether an entity was missing at a timestamp, and a revert had ever removed it. Only then does a
+// revert clear references to the entity. Removals that this revert has undone do not count.
+type absence func(entity string, at int64, undone func(*write) bool) bool
 
 // findBack sets [write.back] in a new write. Only a revert's write needs gone.
 func (w *write) findBack(gone absence) {
@@ -183,19 +200,20 @@ func (w *write) ownUndo() *write {
 
 // revertedTo retraces the way of the revert that has made w.
 func (w *write) revertedTo(s *meta.Source, gone absence) *write {
+	selects := func(w *write) bool {
+		return w.last >= s.From && (w.by.recomputed || w.first <= s.Last && s.Names(w.by.Author))
+	}
 	gives := func(then *write, at int64) bool {
-		return then.equals(w) || w.value.IsClearedFrom(then.value, func(entity string) bool { return gone(entity, at) && gone(entity, w.first) })
+		return then.equals(w) || w.value.IsClearedFrom(then.value, func(entity string) bool { return gone(entity, at, selects) && gone(entity, w.first, selects) })
 	}
 	var pinned *write // a write on the way, at which a pin may have stopped the revert; an edit is preferred
 	rest := w.previous
-	for undone := range rest.takeBack(func(w *write) bool {
-		return w.last >= s.From && (w.by.recomputed || w.first <= s.Last && s.Names(w.by.Author))
-	}) {
+	for undone := range rest.takeBack(selects) {
 		if undone.first < s.From {
 			return undone.until(s.From-1, w)
 		}
 		// A pinned reference keeps its target, so the revert has cleared it only if the target was gone already.
-		if gives(undone, w.first-1) && (!undone.by.undoes() || pinned == nil) {
+		if gives(undone, w.first-1) && (pinned == nil || pinned.reset || !undone.by.undoes() && !undone.reset) {
 			pinned = undone
 		}
 		rest = undone.previous

@@ -1,8 +1,11 @@
 package undo
 
 import (
+	"cmp"
 	"math"
+	"slices"
 
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
 )
@@ -16,8 +19,23 @@ func (c *component) lives() bool {
 	return rest.isSet()
 }
 
+// withoutSelected is [write.without] for the component's existence. A deletion before [entity.removed] stays.
+func (c *component) withoutSelected() (rest, undone *write) {
+	w, removed := c.existence, c.entity.removed
+	if rest, undone = w.without(0); !rest.isSet() {
+		return rest, undone
+	}
+	if w.by.kind == document.ChangeRevert && w.isSet() && w.back != nil && w.back.first < removed && removed < w.previous.first {
+		w = w.previous // that revert has stopped at the removal too, so it has brought back a later life
+	}
+	return w.without(removed)
+}
+
 // isNew reports whether the component would not exist without the selected changes.
-func (c *component) isNew() bool { return !c.existence.standing().isSet() }
+func (c *component) isNew() bool {
+	rest, _ := c.withoutSelected()
+	return !rest.origin().isSet()
+}
 
 // survives reports whether the entity has a component after the revert.
 func (e *entity) survives() bool {
@@ -50,10 +68,17 @@ func (u *Planner) floorOf(e *entity) int64 {
 // pinEntity sets the pins that an entity needs by itself. No client must get half an entity: new components stay
 // together, as they were when others began to work on them, and no part of an entity that others have deleted comes back.
 func (u *Planner) pinEntity(e *entity) {
-	var adopted, created, removed int64
+	for _, c := range e.components {
+		if rest, _ := c.existence.without(0); !rest.isSet() {
+			e.removed = max(e.removed, e.removalBy(rest))
+		}
+	}
+	var adopted int64
+	var created, foreign []int64 // when selected changes created the entity, and when others added or removed a component
 	for _, c := range e.components {
 		c.pin = max(c.pin, u.floorOf(e), c.existence.standing().first)
-		rest, undone := c.existence.without(0)
+		foreign = append(foreign, c.existence.standing().first)
+		rest, undone := c.withoutSelected()
 		switch {
 		case rest.isSet():
 		case patch.IsSingleton(c.key) && c.existence.isSet(): // a page cannot lose a singleton
@@ -61,25 +86,19 @@ func (u *Planner) pinEntity(e *entity) {
 				c.pin = max(c.pin, c.existence.first)
 			}
 		case undone != nil:
-			if adopted = max(adopted, c.firstForeignWork(rest.origin().first)); e.flippedBy(undone) {
-				created = max(created, undone.first)
+			if adopted = max(adopted, c.adoptedAfter(undone)); e.flippedBy(undone) {
+				created = append(created, undone.first)
 			}
 		}
-		if !rest.isSet() {
-			removed = max(removed, e.removalBy(rest))
+	}
+	slices.Sort(foreign)
+	for _, at := range created {
+		if next, _ := slices.BinarySearch(foreign, at+1); next < len(foreign) {
+			adopted = max(adopted, foreign[next])
 		}
 	}
-	joined := int64(pinAll) // when others first added a component to a new entity
 	for _, c := range e.components {
-		if w := c.existence.standing(); created > 0 && w.first > created {
-			joined = min(joined, w.first)
-		}
-	}
-	if joined != pinAll {
-		adopted = max(adopted, joined)
-	}
-	for _, c := range e.components {
-		if c.pin = max(c.pin, removed); c.isNew() {
+		if c.pin = max(c.pin, e.removed); c.isNew() {
 			c.pin = max(c.pin, adopted)
 		}
 	}
@@ -91,22 +110,82 @@ func (e *entity) removalBy(deletion *write) int64 {
 	if w := deletion.origin(); e.flippedBy(w) {
 		return w.first
 	}
-	if e.flippedBy(deletion) && e.flippedBy(deletion.previous.origin()) && e.existence.at(deletion.previous.origin().first-1) == absent {
-		return deletion.first // it has undone the entity's first creation
+	for w := deletion; w != nil; w = w.back {
+		if e.flippedBy(w) && e.flippedBy(w.previous.origin()) && e.existence.at(w.previous.origin().first-1) == absent {
+			return w.first // it has undone the entity's first creation
+		}
+		if w.by.kind != document.ChangeRevert {
+			break
+		}
 	}
 	return 0
 }
 
-// firstForeignWork returns the timestamp of the first foreign edit after a timestamp that has not been undone, or 0.
-func (c *component) firstForeignWork(after int64) (first int64) {
+// adoptedAfter returns when others began to work on the component after a creation, or 0.
+func (c *component) adoptedAfter(creation *write) int64 {
+	first, _ := c.foreignWork(creation.first)
+	return cmp.Or(first, c.returnBefore(creation))
+}
+
+// adoptedLater is adoptedAfter for the creation that the revert would undo, if there is any.
+func (c *component) adoptedLater() int64 {
+	if rest, creation := c.existence.without(c.pin); creation != nil && !rest.isSet() {
+		return c.adoptedAfter(creation)
+	}
+	return 0
+}
+
+// keepLaterLife is for a component whose pin has fallen between two of its lives. If others have worked on the later
+// life, that life stays, together with the entity's other new components.
+func (s *settling) keepLaterLife(c *component) {
+	adopted := c.adoptedLater()
+	if adopted == 0 {
+		return
+	}
+	for _, other := range c.entity.components { // all at once, or a large entity takes quadratic time
+		adopted = max(adopted, other.adoptedLater())
+	}
+	for _, key := range patch.SortedKeys(c.entity.components) {
+		if other := c.entity.components[key]; other.isNew() {
+			s.raise(other, adopted)
+		} else if !other.lives() {
+			s.raise(other, cmp.Or(other.adoptedLater(), adopted))
+		}
+	}
+}
+
+// foreignWork returns when the first and the last foreign edit after a timestamp began, or zeros. Undone edits do not count.
+func (c *component) foreignWork(after int64) (first, last int64) {
 	for _, top := range c.fields {
 		for w := top.standing(); w.first > after; w = w.previous.standing() {
-			if !w.by.recomputed && (first == 0 || w.first < first) {
-				first = w.first
+			if !w.by.recomputed {
+				first, last = min(cmp.Or(first, w.first), w.first), max(last, w.first)
 			}
 		}
 	}
-	return first
+	return first, last
+}
+
+// editedAt returns when the last foreign edit that has not been undone began, or 0.
+func (c *component) editedAt() int64 {
+	_, last := c.foreignWork(0)
+	return last
+}
+
+// returnBefore returns when a foreign write that has not been undone has brought back a value from before a creation,
+// or 0. The component did not begin its new life with that value, so the write is work on the component.
+func (c *component) returnBefore(creation *write) (latest int64) {
+	for _, top := range c.fields {
+		w, _ := top.without(creation.first)
+		if w = w.originAfter(creation.first); w.first <= creation.first || w.back == nil || w.reset || w.by.recomputed {
+			continue
+		}
+		// The two values differ if a revert has cleared a reference.
+		if initial := top.at(creation.first); !w.equals(initial) && !w.back.equals(initial) {
+			latest = max(latest, w.first)
+		}
+	}
+	return latest
 }
 
 // versionPin returns a higher pin if the revert would mix the values of two versions in a component, and 0 otherwise.

@@ -12,6 +12,17 @@ import (
 // selected work. The plan is a list of two patches with the same keys: the values to write or the deletion, and the
 // fields to remove. The planner cannot go on afterwards.
 func (u *Planner) Plan() (text []byte, skipped []string) {
+	var writes, removals protocol.ComponentPatches
+	skipped = u.decide(func(c *component, values map[string]value.Value) {
+		if write, removal := u.entries(c, values); write.Fields != nil || removal.Fields != nil {
+			writes, removals = append(writes, write), append(removals, removal)
+		}
+	})
+	return patch.Encode([]protocol.ComponentPatches{writes, removals}), skipped
+}
+
+// decide sets all pins, and passes each component with its [Planner.finalValues] to take.
+func (u *Planner) decide(take func(*component, map[string]value.Value)) (skipped []string) {
 	var all []*component
 	for _, name := range patch.SortedKeys(u.entities) {
 		e := u.entities[name]
@@ -21,24 +32,21 @@ func (u *Planner) Plan() (text []byte, skipped []string) {
 		}
 	}
 	u.settle(all)
-
-	var writes, removals protocol.ComponentPatches
 	for _, c := range all {
 		values, lostReference := u.finalValues(c)
 		if lostReference || u.skips(c) {
 			skipped = append(skipped, c.key)
 		}
-		if write, removal := u.entries(c, values); write.Fields != nil || removal.Fields != nil {
-			writes, removals = append(writes, write), append(removals, removal)
-		}
+		take(c, values)
 	}
-	return patch.Encode([]protocol.ComponentPatches{writes, removals}), skipped
+	return skipped
 }
 
 // result is a field of a component that exists after the revert.
 type result struct {
 	value  value.Value
 	origin *write // the edit or creation that has made the value
+	latest *write // the same, or the write that has last brought the value or the component back
 	undone *write // the selected edit or deletion that has removed the value; nil if the value is still there
 	// If the value is there again, interrupted is the selected write that had removed it.
 	interrupted *write
@@ -48,9 +56,15 @@ func (u *Planner) resultOf(c *component, field string) result {
 	top := u.history(c, field)
 	rest, undone := top.without(c.pin)
 	creation, deletion := c.existence.without(c.pin)
-	r := result{value: rest.value, origin: rest.origin(), undone: undone}
+	r := result{value: rest.value, origin: rest.origin(), latest: rest, undone: undone}
+	if creation.first > rest.first {
+		r.latest = creation
+	}
 	if creation = creation.origin(); creation.first > r.origin.first {
 		r.origin = creation
+	}
+	if deletion != nil && deletion.first < r.origin.first { // that deletion came before the value
+		_, deletion = c.existence.without(r.origin.first)
 	}
 	if deletion != nil && (undone == nil || deletion.first < undone.first) {
 		r.undone = deletion
@@ -138,7 +152,8 @@ func (u *Planner) skips(c *component) bool {
 	case flip.isSet() && singleton && lives:
 		floor = max(floor, flip.first)
 	case flip.isSet():
-		return lives
+		rest, _ := c.existence.without(c.pin)
+		return lives || rest.by.selected && c.editedAt() > flip.first // a deletion of others' work stays
 	case !lives:
 		return true
 	case flip.first <= c.pin: // the component was created again

@@ -20,6 +20,8 @@ type Planner struct {
 	entities map[string]*entity
 	size     int   // of the histories, roughly in bytes of JSON
 	floor    int64 // changes up to this timestamp belong to an earlier room with the same id
+
+	lastRevert *document.Change // see repeat.go
 }
 
 // entity is an entity that exists or has existed, or a key that belongs to no entity.
@@ -34,6 +36,7 @@ type entity struct {
 	recomputed *recomputation // nil unless the entity is an arrow
 	sealed     int64          // no edit is merged into a write up to this timestamp, because a pin may fall between them
 	restored   int64          // the planner's floor, if a restore has brought the entity over from the earlier room
+	removed    int64          // when a foreign deletion that stays has removed the entity; set by [Planner.pinEntity]
 	selected   bool           // a selected change has touched the entity
 	shared     bool           // a foreign change has touched the entity since, or referred to it
 }
@@ -106,6 +109,9 @@ func (u *Planner) Follow(c *document.Change, selected bool) error {
 	}
 	author := meta.Author{Subject: c.Subject, User: c.User, Client: c.Client}
 	u.note(&change{Author: author, source: document.SourceOf(c), timestamp: c.Timestamp, time: c.Time, kind: c.Kind, selected: selected}, touches, refers)
+	if c.Kind == document.ChangeRevert && !selected {
+		u.lastRevert = new(*c)
+	}
 	return nil
 }
 
@@ -154,6 +160,11 @@ func (u *Planner) note(by *change, touches map[string]*touch, refers bool) {
 		}
 		if by.selected || refers && u.noteReferences(parts, by) || e.components != nil {
 			u.noteComponents(e, parts, by)
+		}
+	}
+	for name, parts := range touched {
+		if u.lastRevert != nil && u.matters(u.entities[name], parts, by) {
+			u.lastRevert = nil
 		}
 	}
 }
@@ -239,7 +250,16 @@ func (u *Planner) noteComponents(e *entity, parts []*touch, by *change) {
 	}
 }
 
-// gone is the planner's [absence]. It is false for an entity that has never existed.
-func (u *Planner) gone(name string, at int64) bool {
-	return u.entities[name] != nil && !u.entities[name].existence.at(at).isSet()
+// gone is the planner's [absence].
+func (u *Planner) gone(name string, at int64, undone func(*write) bool) bool {
+	e := u.entities[name]
+	if e == nil || e.existence.at(at).isSet() {
+		return false
+	}
+	for w := e.existence.at(at); w != nil; w = w.previous {
+		if !w.isSet() && w.by.kind == document.ChangeRevert && !undone(w) {
+			return true
+		}
+	}
+	return false
 }

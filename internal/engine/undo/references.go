@@ -3,6 +3,7 @@ package undo
 import (
 	"iter"
 	"slices"
+	"sync"
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
@@ -39,7 +40,9 @@ func (u *Planner) settle(all []*component) {
 	s.keepRemnants()
 	for _, givesUp := range [...]bool{false, true} { // first find the entities that stay, because references to them can come back
 		for s.queue = slices.Clone(all); len(s.queue) > 0; s.queue = s.queue[1:] {
-			if c := s.queue[0]; c.lives() && !s.raise(c, u.versionPin(c)) {
+			if c := s.queue[0]; !c.lives() {
+				s.keepLaterLife(c)
+			} else if !s.raise(c, u.versionPin(c)) {
 				if s.checkReferences(c, givesUp); givesUp {
 					s.avoidCycles(c)
 				}
@@ -86,6 +89,7 @@ func (s *settling) raise(c *component, pin int64) bool {
 }
 
 func (s *settling) checkReferences(c *component, givesUp bool) {
+	editedAt := sync.OnceValue(c.editedAt)
 	for _, field := range c.names() {
 		r := s.resultOf(c, field)
 		for name := range references(r.value, fieldRef{c.key, field}) {
@@ -97,8 +101,14 @@ func (s *settling) checkReferences(c *component, givesUp bool) {
 			if r.origin.first > 0 && (!r.origin.by.selected || !patch.IsSingleton(c.key)) {
 				s.keep(target, r.origin)
 			}
+			if target.live > 0 && r.undone == nil && r.latest.back != nil && !r.origin.by.selected && !target.survives() {
+				s.keep(target, r.latest) // the reference is older than the target's present life, but has been written again
+			}
 			if target.live > 0 && target.fateAfter(r.interrupted) != intact { // selected work has brought back both the reference and its target
 				s.keep(target, r.interrupted)
+			}
+			if target.live > 0 && target.fateAfter(r.undone) != intact && editedAt() > r.undone.first && r.value.Identical(s.history(c, field).lastStored()) {
+				s.keep(target, r.undone) // the same, in a deleted component that comes back for others' work
 			}
 			if givesUp && target.fateAfter(r.undone) == deleted {
 				s.giveUp(c, r.undone)
@@ -134,12 +144,14 @@ func (s *settling) keep(target *entity, reference *write) {
 func (s *settling) giveUp(c *component, w *write) {
 	if s.raise(c, w.last); !c.lives() && c.existence.isSet() {
 		s.raise(c, c.existence.first)
+	} else if adopted := c.adoptedLater(); adopted > 0 { // deleted once more, but it comes back for others' work
+		s.raise(c, c.existence.at(adopted).first)
 	}
 	if c.lives() {
 		return
 	}
 	for _, key := range patch.SortedKeys(c.entity.components) {
-		if other := c.entity.components[key]; !other.existence.isSet() {
+		if other := c.entity.components[key]; !other.existence.isSet() && !other.existence.at(w.last).isSet() {
 			s.raise(other, w.last)
 		}
 	}
@@ -166,7 +178,7 @@ func (e *entity) fateAfter(w *write) fate {
 		return deleted
 	case rest.first < w.first:
 		return intact
-	case removal.first < w.first && rest.by.kind == document.ChangeRevert,
+	case removal.first < w.first && rest.originAfter(w.first).by.kind == document.ChangeRevert,
 		removal.by.kind == document.ChangeRevert && removal.previous.origin().first < w.first && (removal.by.source == nil || !removal.by.source.Redoes):
 		return reverted
 	}
