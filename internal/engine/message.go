@@ -160,6 +160,7 @@ func (x *session) receiveAnswer(w *write) {
 	if patches := lost.Document.Patches; from.Exact && len(patches) > 1 { // they break the cycles that the next correction would close
 		x.sendParts(document.NamedFields(s.doc, slices.Concat(patches[1:]...)))
 	}
+	x.view.TookLost(merge.Lost)
 	x.sendCorrection(x.view.AmendResync(merge.Edits, merge.Corrections()))
 	x.sendParts(x.view.Acknowledged(&w.Write))
 	x.correct(w)

@@ -59,6 +59,19 @@ func (v *View) findIgnored(p *protocol.ComponentPatch) {
 	v.room.echoes = patch.AppendUpdate(v.room.echoes, p.Key, fields)
 }
 
+// TookLost notes the lost state that an answer has supplied. If that state has migrated a component, the room's values fit
+// the client now, so the ignored fields can be echoed after all.
+func (v *View) TookLost(lost protocol.ComponentPatches) {
+	if v == nil || !v.room.Exact {
+		return
+	}
+	for _, p := range lost {
+		if p.Exists == protocol.Updates && slices.ContainsFunc(p.Fields, patch.IsVersion) {
+			v.findIgnored(&p)
+		}
+	}
+}
+
 // findIgnoredLinks finds the links in an answer whose entities came back in the client's diff. The client has ignored
 // those links in the diff, so they are echoed.
 func (v *View) findIgnoredLinks(answer *protocol.List) {

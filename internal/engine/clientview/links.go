@@ -18,8 +18,8 @@ func linksTo(d *document.Document, entities map[string]bool, upto int64) documen
 	return document.Named(d, patch.ListOf(d.LinksTo(entities, upto)), false)
 }
 
-// findRevived finds the entities that a write may bring back. The new entities in a page's patch are left out: they are many,
-// and nothing links to them yet.
+// findRevived finds the entities that a write may bring back. Without rules, the new entities in a page's patch are left
+// out: they are many, and nothing links to them yet.
 func (r *Room) findRevived(w *patch.Write, writer *View) {
 	for _, p := range patch.Entries(&w.Document) {
 		if p.Exists != protocol.Creates {
@@ -40,7 +40,8 @@ func (r *Room) mayBeAwaited(w *patch.Write, writer *View, key []byte) bool {
 	if _, known := r.doc.Authors()[entity]; known {
 		return r.doc.Entities().Components(entity) == 0
 	}
-	return writer == nil || !writer.isBuffered(w.ID)
+	// Rules may have refused an entity that has links to it, and a page's undo or redo then creates the entity.
+	return writer == nil || !writer.isBuffered(w.ID) || r.Exact && r.Rules != nil
 }
 
 // resendLinks returns the links to the entities that the event has brought back. They count towards the writer's

@@ -22,6 +22,7 @@ type pending struct {
 	ignored  map[uint64]bool // the hashes of the fields that those edits update
 	replaced map[string]bool // the keys that no update can correct, as when the client created or deleted them
 	relinked map[string]bool // the entities to which the client may have lost its links
+	flushed  map[string]bool // relinked as it was before the first patch, which may overtake the answer to a resync
 }
 
 // maxPending limits [pending.keys], in bytes.
@@ -73,7 +74,7 @@ func (p *pending) flushInto(d *document.Document, w *patch.Write) {
 		w.CorrectWhole(whole...)
 		w.CorrectAll = w.CorrectAll || p.all
 	}
-	*p = pending{}
+	*p = pending{flushed: p.relinked}
 }
 
 // noteOffline notes the edits of a reconnect, including those that its node has left out already.

@@ -188,6 +188,9 @@ func (v *View) AmendResync(edits protocol.ComponentPatches, parts document.Parts
 		return v.complete(nil, parts, nil)
 	}
 	regained := maps.Clone(v.pending.relinked) // the answer may have brought links to them
+	if regained == nil && v.room.Exact {
+		regained, v.pending.flushed = v.pending.flushed, nil
+	}
 	for _, c := range parts {
 		if c.IsWhole() {
 			regained = patch.WithEntity(regained, c.Key)

@@ -101,7 +101,8 @@ func (r *roleCheck) allows(p *protocol.ComponentPatch) bool {
 		return false
 	case p.Exists == protocol.Deletes && c == nil && !isNew:
 		// The room may have lost the component, and a tombstone would keep a resync from bringing it back.
-		allowed := r.may.role.Writes(p.Key) && r.may.inScope(r.may.role.Delete, cmp.Or(author, r.checker.write.Claimed[entity]))
+		allowed := r.may.role.Writes(p.Key) && r.may.inScope(r.may.role.Delete, cmp.Or(author, r.checker.write.Claimed[entity])) &&
+			(!r.may.strict || !r.rejectedDeletes[entity] && !r.may.isLocked(entity))
 		if !allowed {
 			r.checker.refuse(Refusal{Forbidden: new(*p)})
 		}

@@ -255,7 +255,7 @@ func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 		}
 		own := m.own[patch.Hash(p.Key, field.Name)]
 		switch {
-		case own && m.exact && !patch.IsExists(field) && !patch.IsVersion(field) && !m.roomWins(p.Key, field.Name, at):
+		case own && m.exact && !patch.IsExists(field) && !patch.IsVersion(field) && (m.sawOf[at] != 0 || !m.roomWins(p.Key, field.Name, at)):
 			edits = append(edits, field) // even if the room has that value, or a later answer would replace the edit
 		case patch.IsExists(field) || m.doc.Value(c, field.Name).EqualInJS(field.Value):
 			if m.noteEqual(p.Key, field.Name, at); !patch.IsExists(field) && m.recency(at) < m.saw { // even if another answer has confirmed it
