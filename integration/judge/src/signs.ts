@@ -132,12 +132,12 @@ export function hiddenByRefusedEdit({ key, field, actual, expected, unchanged, b
   return unchanged || (!before.view[key] && !equal(actual, refused[field]))
 }
 
-/** The page has cleared a lost lock offline, or a lost link to a lock. So the room has never learned of the lock, and has taken the page's edits. */
+/** The page has cleared or deleted a lost lock offline, or a lost link to a lock. So the room has never learned of the lock, and has taken the page's edits. */
 export function hidLostLock({ key, field, actual, before, returned, answer }: RoomFinding): boolean {
   if (returned?.pending[key]?.[field] === undefined || !equal(actual, answer?.[key]?.[field])) return false
   const [held, place] = [returned.held?.view ?? {}, `${idOf(key)}/Place`]
   const layer = `${String(held[place]?.to)}/Layer`
-  const overwrote = (lost: string, name: string) => !before.view[lost] && name in (returned.pending[lost] ?? {})
+  const overwrote = (lost: string, name: string) => !before.view[lost] && (name in (returned.pending[lost] ?? {}) || returned.pending[lost]?._exists === false)
   if (overwrote(place, 'to') && (held[layer]?.locked || before.view[layer]?.locked)) return true
   return Object.keys(returned.pending).some((other) => overwrote(other, 'locked') && held[other]?.locked)
 }

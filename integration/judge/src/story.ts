@@ -52,6 +52,8 @@ export class Story {
   readonly lines: Line[] = []
   /** The named versions, each with its id. */
   readonly versions = new Map<string, { id: string; moment: Moment }>()
+  /** The components that scripts have named in forged answers. */
+  readonly forgedKeys = new Set<string>()
   /** The latest export. */
   backup?: { folder: string; moment: Moment }
   /** Throws unless the clients that the backend has shut out are still refused. */

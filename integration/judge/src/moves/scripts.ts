@@ -46,10 +46,13 @@ export const forge = move('a script of {page} claims to be {number} changes ahea
   needRole(story, role)
   // In an answer, a component that the room has counts as an update.
   const updates = mapValues(patch, (data, key) => filtered(data, (value, field) => !(key in story.now.view && field === '_exists' && value)))
-  need([patch, updates].every((either) => isEmpty(story.oracle.permitted({ name, role, writes: true }, either))), 'the role must forbid all of the answer')
+  // An earlier forged answer may have confirmed a component. The room then drops that entry, and judges the rest without it.
+  const unconfirmed = filtered(updates, (_, key) => !story.forgedKeys.has(key))
+  need([patch, updates, unconfirmed].every((either) => isEmpty(story.oracle.permitted({ name, role, writes: true }, either))), 'the role must forbid all of the answer')
   const { moments } = story.oracle.timeline
   const outage = moments.findLast(({ kind }) => kind === 'crash' || kind === 'import')
   story.allowances.avoid('forged-resync-after-crash', outage?.snapshot.timestamp === story.now.snapshot.timestamp)
+  for (const key in patch) story.forgedKeys.add(key)
   const claim = { type: 'reconnect', protocolVersion: 2, lastTimestamp: story.now.snapshot.timestamp + ahead }
   return run(story, { name, role }, claim, { type: 'patch', messageId: 'script-resync-1', documentPatches: [patch], ephemeralPatches: [{}] })
 })

@@ -149,14 +149,13 @@ export class RoomOracle {
     this.model.fillIn({ ...copy, components: filtered({ ...dropped, ...offered }, (_, key) => !refused(key)) })
     // A lost lock binds the pending edits only if the room has taken it. So they are judged by the room's other fields, which #judge checks.
     const [filled, stored] = [this.model.view, viewOf(after.state)]
-    const unedited = mapValues(filtered(filled, (_, key) => key in pending), (fields, key) => ({ ...fields, ...filtered(stored[key] ?? {}, (_, name) => !(name in pending[key])) }))
+    const alters = (key: string, name: string) => name in pending[key] && !equal(pending[key][name], this.now.view[key]?.[name])
+    const unedited = mapValues(filtered(filled, (_, key) => key in pending && (key in stored || pending[key]._exists === false)), (fields, key) => ({ ...fields, ...filtered(stored[key] ?? {}, (_, name) => !alters(key, name)) }))
     const state = { ...mapValues(this.now.snapshot.state, () => ({ _exists: false })), ...filtered(stored, (_, key) => !(key in pending)), ...unedited }
     const repeated = mapValues(pending, (data, key) => {
       if (key === boardKey && this.now.view[key] && !this.now.snapshot.state[key]._exists) return {} // an update has created it, and so was taken
       const whole = data._exists === false || (data._exists && !filled[key])
-      const reclaimed = after.authors?.[idOf(key)] !== this.now.snapshot.authors?.[idOf(key)] // the edit was refused while the entity had no author
-      const changes = (name: string, value: unknown) => !equal(value, this.now.view[key]?.[name]) || (name in (returned.refused[key] ?? {}) ? reclaimed : name in (filled[key] ?? {}) && !equal(value, filled[key][name]))
-      return filtered(answer[key] ?? {}, (value, name) => name in data && !isBufferDelta(value) && (whole || (name !== '_exists' && changes(name, value))))
+      return filtered(answer[key] ?? {}, (value, name) => name in data && !isBufferDelta(value) && (whole || name !== '_exists'))
     })
     const authors = { ...filtered(held?.snapshot.authors ?? {}, (name, id) => name === page.name && !Object.keys(after.state).some((key) => idOf(key) === id)), ...after.authors }
     const taken = this.#edit({}, this.permitted(page, filtered(repeated, (data) => !isEmpty(data)), { state, authors }), after)
@@ -225,7 +224,9 @@ export class RoomOracle {
       const unchanged = equal(difference.actual, valueIn(before.view, difference.key, difference.field))
       const finding = { ...difference, ...context, timeline: this.timeline, before, after, cause, mode, unchanged }
       this.#excuse(finding)
-      if (finding.field !== '_exists' && !unchanged && hidLostLock(finding)) unlocked.push(finding)
+      // The deletion of a lost component changes no view, but leaves a tombstone.
+      const stored = finding.field === '_exists' ? after.state[finding.key]?._exists === false && before.snapshot.state[finding.key]?._exists !== false : !unchanged
+      if (stored && hidLostLock(finding)) unlocked.push(finding)
     }
     if (found.length > 0) this.model.adopt(found.map(({ key }) => key), view, before.copy, cause.held?.copy)
     for (const { key, field, actual } of unlocked) this.model.edit({ [key]: { [field]: actual } })
