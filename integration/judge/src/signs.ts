@@ -57,6 +57,12 @@ export function writtenByPage(moment: Moment, key: string, field: string): boole
   return kind === 'edit' && author !== 'server'
 }
 
+/** The page shows a field's default after an undo, and the room has the value that the page has undone. */
+export function sentUndoneField({ page, key, field, actual, room }: ScreenFinding): boolean {
+  const undone = page.resetByUndo[key]?.[field]
+  return undone !== undefined && equal(undone, room.snapshot.state[key]?.[field]) && equal(actual, seen(key, { _version: 'mm' })[field])
+}
+
 /** The page has sent one link of its cycle, and another page or the backend has sent another link. */
 export function linksCrossed({ page: { log, cycles } }: Findings['cycle']): boolean {
   const links = log.filter(({ documentPatches = [] }) => documentPatches.some((patch) => [...cycles].some((key) => patch[key]?.parent)))

@@ -49,6 +49,10 @@ export const table = {
   'older-version-unchecked': { limit: 'a component of an older `_version` has a value outside its type' },
   'undo-forgets-deletion': { limit: 'a page undoes its edit of a component that someone has deleted since' },
   'undo-makes-cycle': { limit: 'a page undoes the move of a frame whose earlier parent is now inside that frame' },
+  'undone-field-sent': {
+    limit: 'a page undoes back to a component that lacks a field, while its edit of that field is unacknowledged',
+    screen: signs.sentUndoneField,
+  },
   'initial-state': { limit: 'a page without persistence has an `initialState`' },
   'initial-state-unsent': { limit: 'a page with persistence edits a component that it has only from `initialState`' },
   'reload-loses-writes': { limit: 'a page with persistence is reloaded within a second of a change' },

@@ -4,7 +4,7 @@ import { Board, Cursor, boardKey, components, defaultRole, laxComponents } from 
 import { Failure } from '../failure'
 import { token } from '../site/site'
 import type { Frame } from '../site/site'
-import { inCycles, isEmpty, isMark } from '../view'
+import { filtered, inCycles, isEmpty, isMark } from '../view'
 import type { Patch, View } from '../view'
 import { Canvas } from './canvas'
 import type { Ids } from './canvas'
@@ -22,6 +22,7 @@ interface Insides {
     isOnline: boolean
     lastTimestamp: number
     offlineBuffer: Patch
+    inFlight: Map<string, Patch>
     documentSendBuffer: Patch[]
     ephemeralSendBuffer: Patch[]
     pendingDocumentPatches: Patch[]
@@ -81,6 +82,8 @@ export class Page implements Client {
   loadedDeletedSingleton = false
   /** The keys of the frames that its stored copy had in a cycle, if the page had created one of those frames offline, as by an undo. */
   loadedCycles: string[] = []
+  /** The unacknowledged values that an undo has reset, by writing a whole component without their fields. */
+  resetByUndo: Patch = {}
 
   /** Like `returnedWith`, but until that patch is acknowledged, because the corrections come with the ack. */
   #uncorrected: Patch = {}
@@ -181,6 +184,7 @@ export class Page implements Client {
     // No allowance follows a page that starts afresh.
     this.log = []
     this.unjudged = []
+    this.resetByUndo = {}
     this.cycles.clear()
     this.cancelled.clear()
   }
@@ -227,7 +231,15 @@ export class Page implements Client {
   }
 
   undo(): void {
+    if (!this.traits.module) this.#noteResets(this.nextUndo ?? {})
     this.edit(() => this.store.undo())
+  }
+
+  #noteResets(undo: Patch): void {
+    const { inFlight, documentSendBuffer } = this.insides.websocketAdapter
+    for (const [key, fields] of [...inFlight.values(), this.unsent, ...documentSendBuffer].flatMap((patch) => Object.entries(patch))) {
+      if (undo[key]?._exists) this.resetByUndo[key] = { ...this.resetByUndo[key], ...filtered(fields, (_, name) => !(name in undo[key])) }
+    }
   }
 
   moveCursor(): void {
