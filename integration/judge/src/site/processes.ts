@@ -19,8 +19,8 @@ import { eventually, patience, until } from './wait'
 
 /** The ring depends only on the nodes' names. */
 const [partitions, firstShare] = [271, 103]
-/** The key that an owner rewrites whenever it has saved the partition of the room "board". */
-const baseKey = 'weft:{p114}:base'
+/** Reads the log position up to which the partition of the room "board" is saved. Other fields of that key change before a save has ended. */
+const readPosition = 'HGET weft:{p114}:base position'
 const loopback = (port: number) => `127.0.0.1:${port}`
 
 const portsPerSite = 10
@@ -64,8 +64,8 @@ export class ProcessSite extends Site {
   #redis?: ChildProcess
   #links: RealLink[] = []
   #markers = 0
-  /** The values of `baseKey` just before and after Redis was last saved. */
-  #savedBases: string[] = []
+  /** The answers to `readPosition` just before and after Redis was last saved. */
+  #savedPositions: string[] = []
   /** The real time before which the nodes must not be spoken to. */
   #resumeAt = 0
 
@@ -187,15 +187,15 @@ export class ProcessSite extends Site {
   /** Makes the present the moment to which a kill takes Redis back. */
   async save() {
     await (this.mode.archive ? this.archived() : this.#settle())
-    const base = await this.#askRedis(`DUMP ${baseKey}`)
+    const position = await this.#askRedis(readPosition)
     const answer = await this.#askRedis('SAVE')
-    this.#savedBases = [base, await this.#askRedis(`DUMP ${baseKey}`)]
+    this.#savedPositions = [position, await this.#askRedis(readPosition)]
     if (answer !== '+OK') throw new Error(`Redis did not save: ${answer}`)
   }
 
   /** Waits until the room's owner has written back the changes that Redis has lost. Until then, a kill may lose them for good. */
   async rewritten() {
-    await until('the owner has rewritten the room', async () => !['$-1', ...this.#savedBases].includes(await this.#askRedis(`DUMP ${baseKey}`)))
+    await until('the owner has rewritten the room', async () => !['$-1', ...this.#savedPositions].includes(await this.#askRedis(readPosition)))
   }
 
   async #askRedis(command: string): Promise<string> {
