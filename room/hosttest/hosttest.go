@@ -69,6 +69,7 @@ type x struct {
 	hosts []room.Host
 	app   *App
 	asked int
+	edits int
 	room  string
 }
 

@@ -54,7 +54,8 @@ func (t tab) refresh(subject string) {
 // writes reports whether the room takes an edit from the tab.
 func (t tab) writes(x *x) bool {
 	x.Helper()
-	key := room.NewSessionID()
+	x.edits++
+	key := fmt.Sprintf("edit-%03d", x.edits) // a random key can spell a word that App.FilterPatch acts on
 	t.Receive(fmt.Appendf(nil, `{"type":"patch","messageId":%q,"documentPatches":[{%q:{"_exists":true}}]}`, key, key))
 	t.awaitFrame(x, key)
 	return strings.Contains(x.state(), key)
