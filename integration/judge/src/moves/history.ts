@@ -68,13 +68,14 @@ async function revertSpan(story: Story, authors: string[], start: Moment, end: M
   const span = { from: start.snapshot.timestamp + 1, to: end === now ? undefined : end.snapshot.timestamp }
   const { skipped = [], repairs = [] } = await undoing(story, 'revert', { ...span, ...(named.length > 1 ? { authors: named } : named[0]) })
 
-  const revert = new Revert(moments, ({ author, index }) => authors.includes(author!) && index <= end.index, Boolean(story.mode.roles))
+  const selects = ({ author, index }: Moment) => authors.includes(author!) && index > start.index && index <= end.index
+  const revert = new Revert(moments, selects, Boolean(story.mode.roles))
   await oracle.changed('revert', (model, { state }) => {
     const after = viewOf(state)
     const [fault] = revert.faults(after, skipped, repairs.map(({ key }) => key))
     if (fault) throw new Failure('a revert is right', fault)
     model.rewrite(differences(after, now.view).map(({ key }) => key), after)
-  }, start.index)
+  }, { since: start.index, undid: (change, key) => selects(change) && !skipped.includes(key) })
 }
 
 export const revert = move('the backend reverts {words} after line {moment} and up to line {moment}', revertSpan)

@@ -36,9 +36,15 @@ function movesArrow({ kind, author, snapshot: { state } }: Moment, earlier: Mome
  * brought back. Where several earlier states have that value, each gives an outcome. A revert whose span begins before
  * `start` may have brought back a state that no effect has.
  */
-function outcomes(all: Effect[], field: string, start: Moment): unknown[] {
+function outcomes(all: Effect[], key: string, field: string, start: Moment): unknown[] {
   const valueOf = (state?: Fields) => (field === '_exists' ? state !== undefined : state?.[field])
-  const effects = all.filter(({ before, after, reshaped }) => !equal(valueOf(before), valueOf(after)) || (field !== '_exists' && reshaped.includes(field)))
+  const effects: Effect[] = []
+  for (const effect of all) {
+    const { moment, before, after, reshaped } = effect
+    // A revert to another version writes every field, so it also undoes edits that had cancelled each other.
+    const rewritten = reshaped.includes('_version') && effects.length > 0 && moment.undid?.(effects.at(-1)!.moment, key)
+    if (!equal(valueOf(before), valueOf(after)) || (field !== '_exists' && (rewritten || reshaped.includes(field)))) effects.push(effect)
+  }
   // results[i] is for the state after i effects.
   const results = [[valueOf(all[0].before)]]
   for (const [i, { selected, geometry, moment, after }] of effects.entries()) {
@@ -107,7 +113,7 @@ export class Revert {
       const effects = this.#effects.get(key)
       for (const field of ['_exists', ...Object.keys(after[key] ?? {})]) {
         const [actual, had] = [valueIn(after, key, field), valueIn(before, key, field)]
-        let allowed = effects ? outcomes(effects, field, this.moments[0]) : [had]
+        let allowed = effects ? outcomes(effects, key, field, this.moments[0]) : [had]
         if (key === boardKey && this.moments.some(({ view, snapshot }) => !view[key] || !(field in snapshot.state[key]))) allowed = field === '_exists' ? [had] : this.moments.map(({ view }) => view[key]?.[field])
         if (field === '_exists' && had && effects && adopted(effects) && !effects.some(undoesWork)) allowed = [true]
         // A restore of another version writes every field, even a field that has the restored value already.

@@ -175,10 +175,10 @@ export class RoomOracle {
   }
 
   /** Judges the room after a backend's change, of which `expect` tells the model. */
-  async changed(kind: Cause['kind'], expect: (model: Model, after: Snapshot) => void, since?: number): Promise<void> {
+  async changed(kind: Cause['kind'], expect: (model: Model, after: Snapshot) => void, revert?: Pick<Cause, 'since' | 'undid'>): Promise<void> {
     const [before, after] = [this.now, await this.backend.document()]
     expect(this.model, after)
-    this.#judge(after, { kind, author: backendClient, since }, this.backend.node)
+    this.#judge(after, { kind, author: backendClient, ...revert }, this.backend.node)
     // No client would resend a backend's change, so one node stores it before it answers.
     if (after.timestamp !== before.snapshot.timestamp && this.backend.site.mode.site !== 'cluster') this.timeline.stored()
   }

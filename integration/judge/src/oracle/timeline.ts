@@ -19,6 +19,8 @@ export interface Cause {
   refused?: Patch
   /** For a revert: the index of the moment before its span. */
   since?: number
+  /** For a revert: whether it has undone an earlier change of a component. */
+  undid?: (change: Moment, key: string) => boolean
 }
 
 export interface Moment extends Cause {
