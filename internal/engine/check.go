@@ -22,7 +22,7 @@ func (w *write) check() {
 			adoptRefusedFields(d, &w.Write)
 		}
 		if l.has(withResyncMerge) {
-			x.resync = x.resync.WithEdits(d, &w.Document)
+			x.resync = x.resync.WithEdits(d, &w.Document, l.has(withExactMerges))
 		}
 	}
 	if l.has(withRewording) && !w.ReadOnly {

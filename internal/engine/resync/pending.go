@@ -49,14 +49,15 @@ func (r *Pending) AskedAt(timestamp int64) *Pending {
 }
 
 // WithEdits notes the client's edits that may have no effect yet, because they build on lost state: deltas, and
-// updates to missing components. The answer will have their results.
-func (r *Pending) WithEdits(d *document.Document, l *protocol.List) *Pending {
+// updates to missing components. The answer will have their results. An update of a missing singleton creates the
+// singleton at once, so the answer must not repeat that update. Without exact, as in earlier editions, it does.
+func (r *Pending) WithEdits(d *document.Document, l *protocol.List, exact bool) *Pending {
 	if r == nil {
 		return nil
 	}
 	own := slices.Clip(r.Own)
 	for _, p := range patch.Entries(l) {
-		missing := d.Live(p.Key) == nil
+		missing := d.Live(p.Key) == nil && (!exact || !patch.IsSingleton(p.Key))
 		for _, f := range p.Fields {
 			if p.Exists != protocol.Updates || !missing && !f.IsDelta || len(own) == maxOwn {
 				continue

@@ -20,10 +20,23 @@ func TestMergeSortsAnAnswer(t *testing.T) {
 	d := commit(t, document.New(), `{"a":{"_exists":true,"x":1,"y":1}}`)
 	d.AddGap(now)
 	commit(t, d, `{"a":{"y":7}}`)
-	pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, `{"b":{"z":9}}`))
+	pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, `{"b":{"z":9}}`), true)
 	m := MergeAnswer(d, pending, enginetest.Patches(t, `{"a":{"x":5,"y":5},"b":{"_exists":true,"z":9}}`), Sender{Exact: true})
 	enginetest.Compare(t, "lost state and edits", string(patch.Encode(patch.NonEmpty(m.Lost, m.Edits))), `[{"a":{"x":5},"b":{"_exists":true,"z":9}},{"b":{"z":9}}]`)
 	enginetest.Compare(t, "corrections", string(m.Corrections().AppendJSON(nil)), `{"a":{"y":7}}`)
+}
+
+func TestAnswerDoesNotRepeatTheEditThatCreatedASingleton(t *testing.T) {
+	const edit = `{"SINGLETON/S":{"x":1}}`
+	for exact, want := range map[bool]string{true: `[]`, false: `[` + edit + `]`} {
+		d := commit(t, document.New(), `{"a":{"_exists":true}}`)
+		d.AddGap(now)
+		pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, edit), exact)
+		commit(t, d, `{"SINGLETON/S":{"_exists":true,"x":1}}`)
+		commit(t, d, `{"SINGLETON/S":{"x":2}}`)
+		m := MergeAnswer(d, pending, enginetest.Patches(t, edit), Sender{Exact: exact})
+		enginetest.Compare(t, "writes", string(patch.Encode(patch.NonEmpty(m.Lost, m.Edits))), want)
+	}
 }
 
 func TestGapIsTrustedOnlyWithEvidenceAndForATime(t *testing.T) {

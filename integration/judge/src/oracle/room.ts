@@ -109,7 +109,8 @@ export class RoomOracle {
     if (module && after.timestamp !== before.snapshot.timestamp) this.#receipts.add(client, frame, this.now)
     if (!returned || module) return
     for (const [key, data] of Object.entries(patch)) {
-      const missing = data._exists !== false && !(key in (data._exists ? this.now : before).view)
+      // An update creates a missing singleton.
+      const missing = data._exists !== false && !(key in (data._exists || key === boardKey ? this.now : before).view)
       const rest = filtered(data, (value, name) => missing || isBufferDelta(value) || !equal(taken[key]?.[name], value))
       const refused = filtered(data, (value, name) => !equal(taken[key]?.[name], value))
       if (!isEmpty(refused)) returned.refused[key] = { ...returned.refused[key], ...refused }
@@ -153,7 +154,6 @@ export class RoomOracle {
     const unedited = mapValues(filtered(filled, (_, key) => key in pending && (key in stored || pending[key]._exists === false)), (fields, key) => ({ ...fields, ...filtered(stored[key] ?? {}, (_, name) => !alters(key, name)) }))
     const state = { ...mapValues(this.now.snapshot.state, () => ({ _exists: false })), ...filtered(stored, (_, key) => !(key in pending)), ...unedited }
     const repeated = mapValues(pending, (data, key) => {
-      if (key === boardKey && this.now.view[key] && !this.now.snapshot.state[key]._exists) return {} // an update has created it, and so was taken
       const whole = data._exists === false || (data._exists && !filled[key])
       return filtered(answer[key] ?? {}, (value, name) => name in data && !isBufferDelta(value) && (whole || name !== '_exists'))
     })
