@@ -80,6 +80,8 @@ export class Page implements Client {
   readonly cancelled = new Set<string>()
   /** Whether it was loaded with the singleton's deletion, after a connection had ended right after an edit of the singleton. */
   loadedDeletedSingleton = false
+  /** Whether it was loaded from a stored copy that lacks the singleton. */
+  loadedWithoutSingleton = false
   /** The keys of the frames that its stored copy had in a cycle, if the page had created one of those frames offline, as by an undo. */
   loadedCycles: string[] = []
   /** The unacknowledged values that an undo has reset, by writing a whole component without their fields. */
@@ -168,6 +170,7 @@ export class Page implements Client {
     const stored = Object.fromEntries(this.#databases.get(this.room) ?? []) as Patch
     this.#singletonEditCutOff &&= stored[boardKey]?._exists === false
     this.loadedDeletedSingleton = this.#singletonEditCutOff
+    this.loadedWithoutSingleton = !isEmpty(stored) && !stored[boardKey]?._exists
     useDatabases(this.#databases) // the client opens its databases at once
     await this.store.initialize({ components: [...Object.values(build), Cursor], singletons: [Board] })
     this.canvas = new Canvas(build, this.insides.ecsAdapter)
