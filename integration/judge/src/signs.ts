@@ -82,8 +82,9 @@ export const lacks = (moment: Moment | undefined, key: string, field: string): b
 
 /** The page has returned after a loss, or with a link of the cycle that its role forbids, or with a new frame of the cycle that the room has refused. */
 export function returnedIntoCycle({ page: { log, cycles, view }, mode: { roles } }: Findings['cycle']): boolean {
-  const fromRoom = log.flatMap(({ sent, clientId, documentPatches = [] }) => (!sent && clientId === '' ? documentPatches : []))
-  const corrected = (key: string, parent: unknown) => fromRoom.some(({ [key]: entry }) => entry && ('parent' in entry || '_exists' in entry) && entry.parent !== parent)
+  const sinceEdit = (key: string) => log.slice(log.findIndex(({ unsent }) => unsent[key]?.parent))
+  const fromRoom = (key: string) => sinceEdit(key).flatMap(({ sent, clientId, documentPatches = [] }) => (!sent && clientId === '' ? documentPatches : []))
+  const corrected = (key: string, parent: unknown) => fromRoom(key).some(({ [key]: entry }) => entry && ('parent' in entry || '_exists' in entry) && entry.parent !== parent)
   const refused = (key: string, edit?: Fields) => edit?.parent && ((roles && corrected(key, edit.parent)) || (edit._exists && !view[key]))
   return log.some(({ type, unsent }) => type === 'resync' || [...cycles].some((key) => refused(key, unsent[key])))
 }
