@@ -49,6 +49,7 @@ func (x *session) receivePatch(w *write) {
 		w.Origin = patch.Reader
 		x.letGo(&w.Presence)
 	}
+	sent := len(w.Document.Patches)
 	if w.check(); !w.ReadOnly && !w.commit() {
 		return
 	}
@@ -60,8 +61,20 @@ func (x *session) receivePatch(w *write) {
 		ack = ack.AsSoft()
 	}
 	x.send(ack)
-	x.sendParts(x.view.Acknowledged(&w.Write))
+	echo := x.view.Acknowledged(&w.Write)
+	if len(echo) > 0 {
+		x.sendClearedLinks(w, sent)
+	}
+	x.sendParts(echo)
 	x.correct(w)
+}
+
+// sendClearedLinks sends the links that the rules have cleared in a write, which had some patches of its own. They
+// must precede an echo or a correction that would close the cycle in the client.
+func (x *session) sendClearedLinks(w *write, own int) {
+	if patches := w.Document.Patches; len(patches) > own && x.room.limits.has(withExactMerges) {
+		x.sendParts(document.NamedFields(x.room.doc, slices.Concat(patches[own:]...)))
+	}
 }
 
 // receiveReconnect takes a client's offline edits, and sends the client the changes that it has missed.
@@ -157,9 +170,7 @@ func (x *session) receiveAnswer(w *write) {
 	}
 
 	x.send(protocol.Ack(w.ID, s.doc.Timestamp()))
-	if patches := lost.Document.Patches; from.Exact && len(patches) > 1 { // they break the cycles that the next correction would close
-		x.sendParts(document.NamedFields(s.doc, slices.Concat(patches[1:]...)))
-	}
+	x.sendClearedLinks(lost, 1)
 	x.view.TookLost(merge.Lost)
 	x.sendCorrection(x.view.AmendResync(merge.Edits, merge.Corrections()))
 	x.sendParts(x.view.Acknowledged(&w.Write))
