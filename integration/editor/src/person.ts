@@ -23,6 +23,7 @@ export class Person {
   /** The frames with document patches that the page has sent. */
   readonly writes: string[] = []
   private unanswered = 0
+  private deselections = 0
 
   private constructor(
     readonly name: string,
@@ -137,10 +138,10 @@ export class Person {
     await this.frames()
   }
 
-  /** Ends any selection by a click on the empty corner. */
+  /** Ends any selection by a click on the empty corner. The point alternates: two quick clicks on the same point would create a text. */
   async deselect() {
     await this.pick('select')
-    await this.drag([900, 560])
+    await this.drag([900 + 50 * (this.deselections++ % 2), 560])
   }
 
   /** The document's components that the page shows. With the module, the store also has the defaults of the fields that `room` lacks, which are left out. */
