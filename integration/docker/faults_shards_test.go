@@ -83,6 +83,8 @@ func faultMasterStands(t *testing.T, r *report) {
 	load.Rooms = 8
 	load.RoomPrefix = prefixWith(load.Rooms, load.Rooms, func(partition string) bool { return nodes.masterOf(t, partition) != stands })
 	there := faults.RoomName(prefixWith(1, 1, func(partition string) bool { return nodes.masterOf(t, partition) == stands }), 0)
+	// A new owner's first output waits for the edge's stream, which may be on the frozen master.
+	c.awaitRest(t)
 	c.begin(t, load)
 	from := c.load.Since()
 	for range shortOrLong(t, 1, 3) {
