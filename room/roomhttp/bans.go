@@ -86,7 +86,7 @@ func (a *api) setBan(x *exchange) error {
 func parseTTL(text string) (time.Duration, error) {
 	ttl, err := time.ParseDuration(text)
 	if err != nil || ttl <= 0 || ttl > maxBan {
-		return 0, problem(http.StatusBadRequest, "ttl must be a duration such as 30s, 10m or 24h")
+		return 0, problem(http.StatusBadRequest, "ttl must be a duration such as 30s, 10m or 24h, and at most 10 years")
 	}
 	return ttl, nil
 }
