@@ -63,7 +63,8 @@ func (w *write) enforceRules() {
 		s.checker = new(policy.Checker)
 	}
 	verdict := s.checker.Check(s.doc, set, &input)
-	w.Document, w.Presence, w.excessEntities = *verdict.Document, *verdict.Presence, verdict.ExcessEntities
+	w.Document, w.Presence = *verdict.Document, *verdict.Presence
+	w.excessEntities, w.clearedLinks = verdict.ExcessEntities, verdict.ClearedLinks
 	for i := range verdict.Refusals {
 		w.noteRefusal(&verdict.Refusals[i], input.Sanitize)
 	}

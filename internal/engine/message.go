@@ -49,7 +49,6 @@ func (x *session) receivePatch(w *write) {
 		w.Origin = patch.Reader
 		x.letGo(&w.Presence)
 	}
-	sent := len(w.Document.Patches)
 	if w.check(); !w.ReadOnly && !w.commit() {
 		return
 	}
@@ -63,17 +62,17 @@ func (x *session) receivePatch(w *write) {
 	x.send(ack)
 	echo := x.view.Acknowledged(&w.Write)
 	if len(echo) > 0 {
-		x.sendClearedLinks(w, sent)
+		x.sendClearedLinks(w)
 	}
 	x.sendParts(echo)
 	x.correct(w)
 }
 
-// sendClearedLinks sends the links that the rules have cleared in a write, which had some patches of its own. They
-// must precede an echo or a correction that would close the cycle in the client.
-func (x *session) sendClearedLinks(w *write, own int) {
-	if patches := w.Document.Patches; len(patches) > own && x.room.limits.has(withExactMerges) {
-		x.sendParts(document.NamedFields(x.room.doc, slices.Concat(patches[own:]...)))
+// sendClearedLinks sends the links that the rules have cleared in a write. They must precede an echo or a
+// correction that would close the cycle in the client.
+func (x *session) sendClearedLinks(w *write) {
+	if w.clearedLinks != nil && x.room.limits.has(withExactMerges) {
+		x.sendParts(document.NamedFields(x.room.doc, w.clearedLinks))
 	}
 }
 
@@ -170,7 +169,7 @@ func (x *session) receiveAnswer(w *write) {
 	}
 
 	x.send(protocol.Ack(w.ID, s.doc.Timestamp()))
-	x.sendClearedLinks(lost, 1)
+	x.sendClearedLinks(lost)
 	x.view.TookLost(merge.Lost)
 	x.sendCorrection(x.view.AmendResync(merge.Edits, merge.Corrections()))
 	x.sendParts(x.view.Acknowledged(&w.Write))

@@ -3,6 +3,7 @@ package engine
 import (
 	"encoding/json"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/document"
@@ -217,6 +218,21 @@ func TestCycleIsBrokenWhereTheRoleAllows(t *testing.T) {
 	s.edits("ada", `{"t/b":{"parent":"s"}}`)
 	s.edits("bob", `{"s/b":{"parent":"t"}}`)
 	s.has(`{"t/b":{"x":0,"parent":"s"},"s/b":{"x":0,"parent":null}}`)
+}
+
+func TestClearedLinkPrecedesTheEchoThatClosesItsCycle(t *testing.T) {
+	const move, forbidden = `{"t/b":{"parent":"s"}}`, `{"u/b":{"_exists":false}}`
+	for _, patches := range []string{move, forbidden + "," + move} {
+		s := classroom(t)
+		s.edits("ada", `{"u/b":{"_exists":true},"s/b":{"parent":"t"}}`)
+		s.comes("eve", "editor", 0, ``)
+		s.ask(&Request{Kind: AskWrite, Text: []byte(`[{"t/b":{"parent":"u"}}]`)})
+		s.edits("eve", patches)
+		_, afterAck, _ := strings.Cut(strings.Join(s.heard, "\n"), `"eve-1"`)
+		if before, _, echoed := strings.Cut(afterAck, move); !echoed || !strings.Contains(before, `"s/b":{"parent":null`) {
+			t.Errorf("%s was answered with %s", patches, afterAck)
+		}
+	}
 }
 
 func TestReminderSendsOnlyDeletionsBackWhole(t *testing.T) {

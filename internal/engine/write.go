@@ -37,6 +37,7 @@ type write struct {
 	violations     []rules.Violation
 	voidDeletions  document.Parts // the refused deletions of components that the room lacks
 	excessEntities int            // the number of new entities that were left out
+	clearedLinks   protocol.ComponentPatches
 }
 
 // init makes w the write of a client's message, and looks up the session's role. Under roles, a writer without a

@@ -82,6 +82,8 @@ type Verdict struct {
 	Refusals           []Refusal
 	// ExcessEntities is the number of new entities that were left out because the room is full.
 	ExcessEntities int
+	// ClearedLinks are the entries that were added to Document to break cycles.
+	ClearedLinks protocol.ComponentPatches
 }
 
 // Refusal is a part of a write that breaks a rule. If the write is not sanitized, only Violation counts.

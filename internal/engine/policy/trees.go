@@ -40,6 +40,7 @@ func (c *Checker) breakCyclesOf(t *tree, starts []string) {
 	}
 	if l := c.verdict.Document; cleared != nil && c.write.Sanitize {
 		c.verdict.Document = withPatches(l, append(slices.Clip(l.Patches), cleared))
+		c.verdict.ClearedLinks = append(c.verdict.ClearedLinks, cleared...)
 	}
 }
 
