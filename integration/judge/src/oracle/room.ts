@@ -224,8 +224,9 @@ export class RoomOracle {
       const unchanged = equal(difference.actual, valueIn(before.view, difference.key, difference.field))
       const finding = { ...difference, ...context, timeline: this.timeline, before, after, cause, mode, unchanged }
       this.#excuse(finding)
-      // The deletion of a lost component changes no view, but leaves a tombstone.
-      const stored = finding.field === '_exists' ? after.state[finding.key]?._exists === false && before.snapshot.state[finding.key]?._exists !== false : !unchanged
+      // The deletion of a lost component changes no view, but leaves a tombstone. A field that was left out shows its default, which may equal the refused edit.
+      const value = after.state[finding.key]?.[finding.field]
+      const stored = finding.field === '_exists' ? value === false && before.snapshot.state[finding.key]?._exists !== false : !unchanged && value !== undefined
       if (stored && hidLostLock(finding)) unlocked.push(finding)
     }
     if (found.length > 0) this.model.adopt(found.map(({ key }) => key), view, before.copy, cause.held?.copy)
