@@ -8,7 +8,7 @@ import { isCleaned, isLax } from './oracle/rules'
 import type { ScreenFinding } from './oracle/screen'
 import type { Moment } from './oracle/timeline'
 import type { Findings } from './table'
-import { equal, idOf, seen, valueIn } from './view'
+import { equal, hasEntity, idOf, isLink, seen, valueIn } from './view'
 import type { Fields } from './view'
 
 /** Returns the frames that name the wrong field, each with its value. */
@@ -32,6 +32,12 @@ export function crossedInBuffer(finding: ScreenFinding): boolean {
 export function maskedByOfflineEdit(finding: ScreenFinding): boolean {
   const { key, field } = finding
   return mentions(finding).some((frame) => isFromPage(frame) && frame.unsent[key] && (field in frame.unsent[key] || frame.unsent[key]._exists === false))
+}
+
+/** Neither the page's link nor the room's link has a target. A page that has ignored the room's link also has a wrong copy, which needs a remedy. */
+export function onlyDangles(finding: ScreenFinding): boolean {
+  const { field, actual, expected, room } = finding
+  return isLink(field) && !hasEntity(room.view, actual) && !hasEntity(room.view, expected) && !maskedByOfflineEdit(finding)
 }
 
 /** The page has sent a delta, and has also been sent a change of that buffer. */

@@ -9,7 +9,6 @@ import type { Mode } from './modes'
 import type { RoomFinding } from './oracle/room'
 import type { ScreenFinding } from './oracle/screen'
 import * as signs from './signs'
-import { hasEntity, isLink } from './view'
 
 /** The kinds of wrong outcome that an entry can cover. */
 export interface Findings {
@@ -32,7 +31,7 @@ export const despiteModule: string[] = ['older-version-unchecked', 'forged-resyn
 export const table = {
   'dangling-link': {
     limit: 'a reference names an entity that is gone',
-    screen: ({ field, actual, expected, room }) => isLink(field) && !hasEntity(room.view, actual) && !hasEntity(room.view, expected),
+    screen: signs.onlyDangles,
     remedy: 'none',
   },
   'deletion-cancelled': { limit: 'a page removes an entity whose creation was unacknowledged when its connection ended' },
