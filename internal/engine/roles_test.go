@@ -235,6 +235,18 @@ func TestClearedLinkPrecedesTheEchoThatClosesItsCycle(t *testing.T) {
 	}
 }
 
+func TestRoleJudgesTheRestOfAnOutrankedAnswer(t *testing.T) {
+	for name, want := range map[string]string{"bob": `{"t/b":{"x":0},"s/comment":{"x":1}}`, "eve": `{"t/b":{"x":0}}`} {
+		s := classroom(t)
+		s.edits("bob", `{"s/b":{"_exists":false}}`)
+		s.comes("sue", "commenter", s.state.doc.Timestamp()+50, ``)
+		s.answers("sue", `{"s/b":{"_exists":false}}`)
+		s.comes(name, "commenter", s.state.doc.Timestamp()+1, ``)
+		s.answers(name, `{"s/comment":{"_exists":true,"x":1},"s/b":{"_exists":true,"x":2}}`)
+		s.has(want)
+	}
+}
+
 func TestReminderSendsOnlyDeletionsBackWhole(t *testing.T) {
 	s := classroom(t)
 	s.edits("ada", `{"u/b":{"_exists":true,"x":0}}`)

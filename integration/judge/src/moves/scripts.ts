@@ -46,9 +46,10 @@ export const forge = move('a script of {page} claims to be {number} changes ahea
   needRole(story, role)
   // In an answer, a component that the room has counts as an update.
   const updates = mapValues(patch, (data, key) => filtered(data, (value, field) => !(key in story.now.view && field === '_exists' && value)))
-  // An earlier forged answer may have confirmed a component. The room then drops that entry, and judges the rest without it.
+  // An earlier forged answer may have confirmed any of its components. The room then drops those entries, and judges the rest without them.
   const unconfirmed = filtered(updates, (_, key) => !story.forgedKeys.has(key))
-  need([patch, updates, unconfirmed].every((either) => isEmpty(story.oracle.permitted({ name, role, writes: true }, either))), 'the role must forbid all of the answer')
+  const remainders = Object.keys(updates).map((key) => ({ ...unconfirmed, [key]: updates[key] }))
+  need([patch, updates, ...remainders].every((either) => isEmpty(story.oracle.permitted({ name, role, writes: true }, either))), 'the role must forbid all of the answer')
   const { moments } = story.oracle.timeline
   const outage = moments.findLast(({ kind }) => kind === 'crash' || kind === 'import')
   story.allowances.avoid('forged-resync-after-crash', outage?.snapshot.timestamp === story.now.snapshot.timestamp)
