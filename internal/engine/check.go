@@ -53,8 +53,9 @@ func (w *write) enforceRules() {
 	input := policy.Write{
 		Document: &w.Document, Presence: &w.Presence, Role: w.role, Recovered: w.From(patch.Recovered),
 		KeepsRepeatedLinks: s.limits.has(withExactMerges), Resent: w.resent,
-		Older:    s.limits.has(withExactMerges) && (w.resent || w.reverts || w.From(patch.Recovered)),
-		Sanitize: !set.Report && (!w.From(patch.Backend) || w.restores), Strict: s.limits.has(withStrictRoles),
+		EditsLost: s.limits.has(withExactMerges) && w.From(patch.Merged) && !w.resent,
+		Older:     s.limits.has(withExactMerges) && (w.resent || w.reverts || w.From(patch.Recovered)),
+		Sanitize:  !set.Report && (!w.From(patch.Backend) || w.restores), Strict: s.limits.has(withStrictRoles),
 	}
 	if w.session != nil {
 		input.Subject, input.Claimed, input.Present = w.session.subject, w.authors, presenceKeys{w.session}

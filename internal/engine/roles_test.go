@@ -247,6 +247,17 @@ func TestRoleJudgesTheRestOfAnOutrankedAnswer(t *testing.T) {
 	}
 }
 
+func TestOfflineEditOnlyMovesALostArrow(t *testing.T) {
+	s := classroom(t)
+	saw := s.state.doc.Timestamp() + 1
+	s.crash()
+	s.comes("bob", "student", saw, `{"a/arrow":{"from":null,"label":"","x":2}}`)
+	s.answers("bob", `{"a/arrow":{"_exists":true,"to":"s","from":null,"label":"","x":2}}`)
+	s.comes("ada", "teacher", saw, ``)
+	s.answers("ada", `{"a/arrow":{"_exists":true,"to":"s","from":"t","label":"why","x":1}}`)
+	s.has(`{"t/b":{"x":0},"s/b":{"x":0},"a/arrow":{"to":"s","from":"t","label":"why","x":2}}`)
+}
+
 func TestReminderSendsOnlyDeletionsBackWhole(t *testing.T) {
 	s := classroom(t)
 	s.edits("ada", `{"u/b":{"_exists":true,"x":0}}`)

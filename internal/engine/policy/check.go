@@ -59,6 +59,8 @@ type Write struct {
 	Recovered bool
 	// Resent means that a client supplies lost state. Its links to refused entities stay, since others may supply those entities.
 	Resent bool
+	// EditsLost means that a client edits lost state, so a field that the document lacks may have had any value.
+	EditsLost bool
 	// KeepsRepeatedLinks breaks a cycle at a link that the write does not name, if it can. Earlier editions lack it.
 	KeepsRepeatedLinks bool
 	// Older means that the write brings back links that are older than the room's, so a cycle is broken at the write's own link.

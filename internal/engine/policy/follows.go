@@ -59,5 +59,8 @@ func (a *permissions) onlyMoves(key []byte, f protocol.Field, was value.Value) b
 	if f.IsDelta {
 		return a.rules.OnlyMoves(key, f.Name, []byte(before), []byte(buffer))
 	}
+	if a.lost && was.IsZero() && (string(f.Value) == "null" || !a.rules.OnlyMoves(key, f.Name, f.Value, f.Value)) {
+		return false // a default would replace the lost binding, text or style
+	}
 	return a.rules.OnlyMoves(key, f.Name, []byte(before), f.Value) || was.EqualInJS(f.Value)
 }
