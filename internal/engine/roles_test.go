@@ -226,7 +226,7 @@ func TestClearedLinkPrecedesTheEchoThatClosesItsCycle(t *testing.T) {
 		s := classroom(t)
 		s.edits("ada", `{"u/b":{"_exists":true},"s/b":{"parent":"t"}}`)
 		s.comes("eve", "editor", 0, ``)
-		s.ask(&Request{Kind: AskWrite, Text: []byte(`[{"t/b":{"parent":"u"}}]`)})
+		s.write(`{"t/b":{"parent":"u"}}`)
 		s.edits("eve", patches)
 		_, afterAck, _ := strings.Cut(strings.Join(s.heard, "\n"), `"eve-1"`)
 		if before, _, echoed := strings.Cut(afterAck, move); !echoed || !strings.Contains(before, `"s/b":{"parent":null`) {
