@@ -132,6 +132,13 @@ export function missedWholeSingleton({ page, key, field, actual, timeline }: Scr
   return timeline.moments.some(({ author, held }) => author === page.name && held?.lost && lacks(held, key, field))
 }
 
+/** The page was sent the singleton's deletion in place of a field's value. Its edit has replaced that deletion, so its answer looks like any other update. */
+export function editHidDeletedSingleton({ page, key, field, timeline }: ScreenFinding): boolean {
+  const entries = page.log.flatMap<Fields>((frame) => (frame.sent && isAnswer(frame) && frame.documentPatches?.[0][key]) || [])
+  if (key !== boardKey || !entries.some((entry) => !('_exists' in entry) && !(field in entry))) return false
+  return timeline.moments.some(({ author, held }) => author === page.name && held?.lost && held.snapshot.state[key]?._exists === false)
+}
+
 /** The room has just taken such a refused offline edit from the page's storage, while the correction had already reset the page's screen. */
 export function suppliedUnshownEdit({ page, key, field, expected, room }: ScreenFinding): boolean {
   const { kind, author } = lastWrite(room, key, field)
@@ -148,7 +155,7 @@ export function hiddenByRefusedEdit({ key, field, actual, expected, unchanged, b
 }
 
 /** The page has cleared or deleted a lost lock offline, or a lost link to a lock. So the room has never learned of the lock, and has taken the page's edits. */
-export function hidLostLock({ key, field, actual, before, returned, answer }: RoomFinding): boolean {
+export function hidLostLock({ key, field, actual, before, returned, answer }: Pick<RoomFinding, 'key' | 'field' | 'actual' | 'before' | 'returned' | 'answer'>): boolean {
   if (returned?.pending[key]?.[field] === undefined || !equal(actual, answer?.[key]?.[field])) return false
   const [held, place] = [returned.held?.view ?? {}, `${idOf(key)}/Place`]
   const layer = `${String(held[place]?.to)}/Layer`

@@ -73,6 +73,7 @@ export const table = {
     limit: 'the room has only some edits of a singleton, and a page with persistence is reloaded',
     screen: ({ page, key, field, actual, room }) => key === boardKey && page.loadedWithoutSingleton && key in room.view && !room.snapshot.state[key]._exists && actual === blankBoard[field],
   },
+  'singleton-deletion-lost': { limit: 'a page edits a singleton of a deleted room, and the room then loses the deletion', screen: signs.editHidDeletedSingleton },
   'singleton-undone': { limit: 'a page undoes its first edit of a singleton while it is offline' },
   tug: { limit: 'two people change one field within a fifth of a second', screen: signs.crossedInBuffer },
   'offline-edit-masks': { limit: 'a page reconnects with an offline edit just as someone else changes the same field', screen: signs.maskedByOfflineEdit, room: signs.suppliedMaskingEdit },

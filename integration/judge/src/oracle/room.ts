@@ -229,6 +229,9 @@ export class RoomOracle {
       const stored = finding.field === '_exists' ? value === false && before.snapshot.state[finding.key]?._exists !== false : !unchanged && value !== undefined
       if (stored && hidLostLock(finding)) unlocked.push(finding)
     }
+    for (const edit of this.#storedEqualEdits(returned?.refusedInAnswer ?? {}, expected, after)) {
+      if (hidLostLock({ ...edit, ...context, before }) && this.allowances.use('refused-edit-hides-loss')) unlocked.push(edit)
+    }
     if (found.length > 0) this.model.adopt(found.map(({ key }) => key), view, before.copy, cause.held?.copy)
     for (const { key, field, actual } of unlocked) this.model.edit({ [key]: { [field]: actual } })
     for (const { key } of ruled.filter(({ field }) => field === 'parent')) {
@@ -239,6 +242,14 @@ export class RoomOracle {
     if (cause.kind === 'import') for (const { key } of ruled) this.#leftOut.add(json([key, after.timestamps?.[key]?._exists]))
     if (mode.roles && cause.author) judgeAuthors(this.timeline, after, cause)
     this.timeline.add(after, view, this.model.room, cause)
+  }
+
+  /** Returns the edits that the room has just stored, and that repeat the model's value. They make no difference until another page resends that field. */
+  #storedEqualEdits(edits: Patch, model: View, after: Snapshot): Difference[] {
+    const written = ({ key, field }: Difference) => (after.timestamps?.[key]?.[field] ?? 0) > this.now.snapshot.timestamp
+    return Object.entries(edits)
+      .flatMap(([key, data]) => Object.keys(data).map((field) => ({ key, field, actual: after.state[key]?.[field], expected: model[key]?.[field] })))
+      .filter((edit) => written(edit) && equal(edit.actual, edit.expected))
   }
 
   /** A link that was cleared in one page's answer may come back with the next answer. The server then chooses again where to break the cycle. */
