@@ -122,7 +122,8 @@ const wasCutOff = ({ cutOff }: Page, key: string, field: string, value: unknown)
 export function suppliedUncorrectedEdit({ key, field, actual, unchanged, returned, answer, timeline }: RoomFinding): boolean {
   const supplied = answer?.[key]?.[field]
   if (!returned || !(equal(actual, supplied) || isCleaned(field, supplied, actual) || (unchanged && isLax(field, supplied)))) return false
-  const refusedOffline = wasCutOff(returned.page, key, field, supplied) && !timeline.moments.some(({ view }) => equal(supplied, valueIn(view, key, field)))
+  const sent = timeline.moments.findLast(({ author, offline }) => author === returned.page.name && offline?.[key] && equal(supplied, offline[key][field]))
+  const refusedOffline = wasCutOff(returned.page, key, field, supplied) && !timeline.moments.slice(sent?.index).some(({ view }) => equal(supplied, valueIn(view, key, field)))
   return refusedOffline || leftUnjudged(returned.page, key, field)
 }
 

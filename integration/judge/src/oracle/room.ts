@@ -105,7 +105,7 @@ export class RoomOracle {
 
     const before = this.now
     const taken = this.#edit(client, module && this.#receipts.cover(client, frame) ? {} : this.permitted(client, patch), after)
-    this.#judge(after, { kind: 'edit', author: client.name }, client.route.node)
+    this.#judge(after, { kind: 'edit', author: client.name, offline: frame.type === 'reconnect' ? patch : undefined }, client.route.node)
     if (module && after.timestamp !== before.snapshot.timestamp) this.#receipts.add(client, frame, this.now)
     if (!returned || module) return
     for (const [key, data] of Object.entries(patch)) {

@@ -17,6 +17,8 @@ export interface Cause {
   role?: string
   /** For a resync: the offline edits of the page that were refused. */
   refused?: Patch
+  /** For a reconnect, the offline edits as the page has sent them. */
+  offline?: Patch
   /** For a revert: the index of the moment before its span. */
   since?: number
   /** For a revert: whether it has undone an earlier change of a component. */
