@@ -57,15 +57,31 @@ func playStory(seed uint64, limits Limits, each func(*State, []Effect)) {
 }
 
 // A log entry of an earlier format version must give the room that it gave in its release. The digests
-// are those of release 0.3's engine.
+// are those of release 0.3's engine, and from edition 3 on those of release 0.5's.
 func TestEarlierEditionsGiveTheSameRooms(t *testing.T) {
-	for n, want := range map[int]string{1: "edbe7ea7d91108a4", 2: "efd381e3f9ef4ceb"} {
+	for n, want := range map[int]string{1: "edbe7ea7d91108a4", 2: "efd381e3f9ef4ceb", 3: "efd381e3f9ef4ceb", 4: "efd381e3f9ef4ceb"} {
 		rooms := sha256.New()
 		for seed := range uint64(10) {
 			playStory(seed, InEdition(Limits{MaxDocumentBytes: int(seed%2) * 20_000}, n), func(s *State, _ []Effect) {
 				for _, c := range s.Changes() {
 					_, _ = fmt.Fprintln(rooms, c.Timestamp, c.Kind, string(c.Patches))
 				}
+			})
+		}
+		if got := fmt.Sprintf("%.8x", rooms.Sum(nil)); got != want {
+			t.Errorf("edition %d gives %s, want %s", n, got, want)
+		}
+	}
+}
+
+// The same holds under roles, also for authors, gaps and the record. The digests are those of release 0.5's engine.
+func TestEarlierEditionsGiveTheSameLessons(t *testing.T) {
+	enginetest.OnlyComputes(t)
+	for n, want := range map[int]string{3: "460bcd5054c6402f", 4: "49244926744a999a"} {
+		rooms := sha256.New()
+		for seed := range uint64(70) {
+			playLesson(seed, n, func(p *player) {
+				_, _ = fmt.Fprintln(rooms, enginetest.JSON(t, p.state.doc.Snapshot()))
 			})
 		}
 		if got := fmt.Sprintf("%.8x", rooms.Sum(nil)); got != want {

@@ -19,6 +19,8 @@
 // Every grant in a batch or a bundle has a role, and an item may be preceded by the offer of one.
 //
 // In version 4, batches are applied in the engine's fourth edition, and a grant in a bundle is followed by its subject.
+//
+// Version 5 has the encodings of version 4. Its batches are applied in the engine's fifth edition.
 package format
 
 import (
