@@ -340,6 +340,7 @@ test-judge-long: build $(JUDGE)/node_modules/.package-lock.json ## play the judg
 test-platform: build ## run the settings of docs/deploy.md through overlapping deploys
 	$(INSTALL) postgres pgbouncer
 	$(INTEGRATION_TEST) -tags platform ./platform
+	$(INTEGRATION_TEST) -tags platform -run TestPostgresOfReleases .
 
 .PHONY: test-attacks
 test-attacks: build ## run the resource attacks briefly, and report their times in bin/attack-report.md

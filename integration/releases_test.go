@@ -53,6 +53,16 @@ func TestStoresOfReleases(t *testing.T) {
 		{"868c752", "redis-cold.rdb", serveColdRedis},
 		{"868c752", "archive.tar.gz", serveArchive},
 		{"868c752", "archive.tar.gz", serveCopyOfArchive},
+		{"b2272f7", "data.tar.gz", serveFolder},
+		{"b2272f7", "data-killed.tar.gz", serveFolder},
+		{"b2272f7", "data-killed.tar.gz", serveExport},
+		{"b2272f7", "export.tar.gz", serveFolder},
+		{"b2272f7", "export.tar.gz", serveImport},
+		{"b2272f7", "redis-clean.rdb", serveRedis},
+		{"b2272f7", "redis-killed.rdb", serveRedis},
+		{"b2272f7", "redis-cold.rdb", serveColdRedis},
+		{"b2272f7", "archive.tar.gz", serveArchive},
+		{"b2272f7", "archive.tar.gz", serveCopyOfArchive},
 	} {
 		t.Run(c.release+"/"+c.store, func(t *testing.T) {
 			t.Parallel()

@@ -11,7 +11,7 @@ import (
 )
 
 // releasedFormat is the newest format version that the last release writes.
-const releasedFormat = 3
+const releasedFormat = 4
 
 // lastRelease builds the last release.
 func lastRelease(t *testing.T) build {

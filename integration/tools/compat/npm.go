@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"regexp"
 	"strings"
 )
 
 var (
 	exportList        = regexp.MustCompile(`(?m)^export (type )?\{([^}]*)\}`)
+	exportAll         = regexp.MustCompile(`(?m)^export (type )?\* from '(\.[^']*)'`)
 	exportDeclaration = regexp.MustCompile(`(?m)^export (?:async )?(function|const|class|interface|type)\*? (\w+)`)
 )
 
@@ -33,19 +35,40 @@ func npmFacts(folder fs.FS) (f facts, err error) {
 	for name := range manifest.Bin {
 		f.add(manifest.Name, " has the command ", name)
 	}
-	for path, export := range manifest.Exports {
+	for subpath, export := range manifest.Exports {
 		if conditions, ok := export.(map[string]any); ok {
 			export = conditions["default"]
 		}
 		target, _ := export.(string)
-		entry := manifest.Name + strings.TrimPrefix(path, ".")
+		entry := manifest.Name + strings.TrimPrefix(subpath, ".")
 		f.add(entry)
 		if built, ok := strings.CutPrefix(target, "./dist/"); ok {
-			source, err := fs.ReadFile(folder, "src/"+strings.TrimSuffix(built, ".js")+".ts")
+			names, err := moduleFacts(folder, entry, "src/"+built)
 			if err != nil {
 				return nil, fmt.Errorf("the entry point %s: %w", entry, err)
 			}
-			f = append(f, exportFacts(entry, string(source))...)
+			f = append(f, names...)
+		}
+	}
+	return f, nil
+}
+
+// moduleFacts lists the exports of a module, with those of the modules that it exports whole.
+func moduleFacts(folder fs.FS, entry, module string) (facts, error) {
+	source, err := fs.ReadFile(folder, strings.TrimSuffix(module, ".js")+".ts")
+	if err != nil {
+		return nil, err
+	}
+	f := exportFacts(entry, string(source))
+	for _, whole := range exportAll.FindAllStringSubmatch(string(source), -1) {
+		inner, err := moduleFacts(folder, entry, path.Join(path.Dir(module), whole[2]))
+		if err != nil {
+			return nil, err
+		}
+		for _, fact := range inner {
+			if onlyTypes := whole[1] != ""; !onlyTypes || !strings.HasSuffix(fact, " as a value") {
+				f = append(f, fact)
+			}
 		}
 	}
 	return f, nil
