@@ -22,7 +22,7 @@ func (w *write) check() {
 			adoptRefusedFields(d, &w.Write)
 		}
 		if l.has(withResyncMerge) {
-			x.resync = x.resync.WithEdits(d, &w.Document, l.has(withExactMerges))
+			x.resync = x.resync.WithEdits(d, &w.Document, !l.has(withOwnEditsApart))
 		}
 	}
 	if l.has(withRewording) && !w.ReadOnly {
@@ -51,11 +51,13 @@ func (w *write) check() {
 func (w *write) enforceRules() {
 	s, set := w.room, w.room.limits.rules
 	input := policy.Write{
-		Document: &w.Document, Presence: &w.Presence, Role: w.role, Recovered: w.From(patch.Recovered),
-		KeepsRepeatedLinks: s.limits.has(withExactMerges), Resent: w.resent,
-		EditsLost: s.limits.has(withExactMerges) && w.From(patch.Merged) && !w.resent,
-		Older:     s.limits.has(withExactMerges) && (w.resent || w.reverts || w.From(patch.Recovered)),
-		Sanitize:  !set.Report && (!w.From(patch.Backend) || w.restores), Strict: s.limits.has(withStrictRoles),
+		Kind:            w.kind,
+		Document:        &w.Document,
+		Presence:        &w.Presence,
+		Role:            w.role,
+		Sanitize:        !set.Report && (!w.From(patch.Backend) || w.restores),
+		KeepsLaterLinks: s.limits.has(withLaterLinksKept),
+		Strict:          s.limits.has(withStrictRoles),
 	}
 	if w.session != nil {
 		input.Subject, input.Claimed, input.Present = w.session.subject, w.authors, presenceKeys{w.session}
@@ -94,14 +96,14 @@ func (w *write) noteRefusal(r *policy.Refusal, leftOut bool) {
 	switch {
 	case r.Whole:
 		w.CorrectWhole(protocol.ComponentPatch{Key: r.Key})
-	case r.Key == nil && r.Forbidden != nil && w.room.limits.has(withExactMerges):
+	case r.Key == nil && r.Forbidden != nil && w.room.limits.has(withOwnEditsApart):
 		w.voidDeletions = append(w.voidDeletions, document.Missing(string(r.Forbidden.Key)))
 	default:
 		w.CorrectFields = patch.AppendUpdate(w.CorrectFields, r.Key, r.Fields)
 	}
 	if r.Forbidden != nil {
 		w.session.resync = w.session.resync.WithForbidden(r.Forbidden)
-	} else if r.Whole && w.From(patch.OwnEdit) && w.room.limits.has(withExactMerges) { // an entity too many
+	} else if r.Whole && w.From(patch.OwnEdit) && w.room.limits.has(withOwnEditsApart) { // an entity too many
 		w.session.resync = w.session.resync.WithForbidden(&protocol.ComponentPatch{Key: r.Key, Exists: protocol.Creates})
 	}
 }

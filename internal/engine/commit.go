@@ -74,7 +74,7 @@ func (w *write) commitForClient() (applied bool) {
 func (w *write) commitForServer() (applied bool) {
 	s, l := w.room, &w.Document
 	if w.removals != nil {
-		if !s.limits.has(withExactMerges) {
+		if !s.limits.has(withLaterLinksKept) {
 			l.Patches = l.Patches[:1] // earlier editions lose the patch that breaks a cycle
 		}
 		l.Patches = append([]protocol.ComponentPatches{w.removals}, l.Patches...)
@@ -114,7 +114,7 @@ func (w *write) applyWithinLimits() bool {
 func (w *write) mayUpdateRejected() bool {
 	l, x := w.room.limits, w.session
 	superseded := x != nil && x.resync != nil && x.resync.Saw < w.room.doc.Record().Superseded
-	return l.has(withExactMerges) && (l.rules != nil && !l.rules.Report || superseded)
+	return l.has(withoutStrayUpdates) && (l.rules != nil && !l.rules.Report || superseded)
 }
 
 func (w *write) mayExceedLimits() bool {

@@ -78,15 +78,6 @@ func (x *session) sendRefused(patches []document.Parts, prompted int) {
 	}
 }
 
-// unstamp repeats the deletions of components that the room has never had, with timestamp 0. Such a deletion is no change
-// of the room. The client must not supply it after another loss, since it would keep out the copies of other clients.
-func (x *session) unstamp(sent document.Parts) {
-	known := func(c *document.Component) bool { return x.room.doc.Get([]byte(c.Key)) != nil }
-	if unknown := slices.DeleteFunc(slices.Clone(sent), known); len(unknown) > 0 {
-		x.room.out.sendDiff(x.id, newCorrection(0, unknown))
-	}
-}
-
 // sendCorrection sends patches as one message, unless there are none, and returns their size.
 func (x *session) sendCorrection(patches []document.Parts) (size int) {
 	if patches == nil {

@@ -1,13 +1,11 @@
 package engine
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -93,19 +91,5 @@ func (w *write) takeMarks() {
 		if key := string(p.Key); strings.HasSuffix(key, suffix) {
 			w.marked = patch.WithEntity(w.marked, key)
 		}
-	}
-}
-
-// reclaim makes the writer of an answer the author of the entities that it has marked. The entities that are back already get
-// their author in a change of its own, so that the writer's role covers them in the rest of the answer. lost and edits are that rest.
-func (w *write) reclaim(lost, edits *write) {
-	missing, resent := resync.Claimed(w.room.doc, w.marked, w.author, w.room.now)
-	if len(missing) > 0 {
-		lost.authors, edits.authors = missing, maps.Clone(missing)
-	}
-	if len(resent) > 0 {
-		change := w.merged(nil)
-		change.authors, change.Document = resent, protocol.List{Patches: []protocol.ComponentPatches{nil}, Raw: []byte("[{}]")}
-		change.commit()
 	}
 }

@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"slices"
-
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/resync"
@@ -71,7 +69,7 @@ func (x *session) receivePatch(w *write) {
 // sendClearedLinks sends the links that the rules have cleared in a write. They must precede an echo or a
 // correction that would close the cycle in the client.
 func (x *session) sendClearedLinks(w *write) {
-	if w.clearedLinks != nil && x.room.limits.has(withExactMerges) {
+	if w.clearedLinks != nil && x.room.limits.has(withLaterLinksKept) {
 		x.sendParts(document.NamedFields(x.room.doc, w.clearedLinks))
 	}
 }
@@ -127,53 +125,6 @@ func (x *session) answerReconnect(w *write, agreed float64) {
 	x.sendParts(x.view.CaughtUp(&w.Write, agreed))
 	x.send(protocol.Synced(s.doc.Timestamp()))
 	x.sendMissedMarks(w.Since)
-}
-
-// receiveAnswer takes the answer to a resync as two writes: the state that the room had lost, and the client's own
-// edits of that state. Then it corrects the client, which has ignored the room's values for everything in its answer.
-func (x *session) receiveAnswer(w *write) {
-	s, pending := x.room, x.resync
-	if x.resync, w.Origin = nil, patch.Answer; s.limits.has(withRules) {
-		x.view.Prepare(&w.Write)
-	}
-	from := resync.Sender{Subject: x.subject, Now: s.now, Restricted: w.role != nil, Trusted: pending.Trusted(s.doc, s.now), Exact: s.limits.has(withExactMerges)}
-	from.Refused = slices.Concat(w.Correct.Patches...)
-	merge := resync.MergeAnswer(s.doc, pending, &w.Document, from)
-	if from.Restricted && from.Exact && !s.limits.rules.Report {
-		merge.OmitEdits()
-	}
-	lost, edits := w.merged(merge.Lost), w.merged(merge.Edits)
-	if lost.Presence, lost.resent = w.Presence, from.Exact; from.Trusted {
-		lost.role = nil
-	}
-
-	s.merged = true
-	s.doc.Journal.SetKind(document.ChangeResent)
-	w.reclaim(lost, edits)
-	lost.check()
-	accepted := lost.commit()
-	if accepted {
-		merge.Record(merge.Lost != nil && (w.role == nil && !s.limits.has(withRankedAnswers) || len(lost.Document.Patches) > 0))
-		s.doc.Journal.SetKind(document.ChangeEdit)
-		if merge.Kept != nil { // unchecked, since the room has these values: a new timestamp keeps other answers from replacing them
-			w.merged(merge.Kept).commit()
-		}
-		edits.check()
-		accepted = edits.commit()
-	}
-	w.Correct.Patches = slices.Concat(w.Correct.Patches, lost.Correct.Patches, edits.Correct.Patches)
-	w.CorrectFields, w.voidDeletions = slices.Concat(lost.CorrectFields, edits.CorrectFields), slices.Concat(lost.voidDeletions, edits.voidDeletions)
-	w.Document.Raw = patch.Encode(slices.Concat(lost.Document.Patches, edits.Document.Patches)) // for [State.Changed]
-	if !accepted || x.closeIfOverAllowance(w) {
-		return
-	}
-
-	x.send(protocol.Ack(w.ID, s.doc.Timestamp()))
-	x.sendClearedLinks(lost)
-	x.view.TookLost(merge.Lost)
-	x.sendCorrection(x.view.AmendResync(merge.Edits, merge.Corrections()))
-	x.sendParts(x.view.Acknowledged(&w.Write))
-	x.correct(w)
 }
 
 // maxInlineDiffs limits the inline diffs per session. A client normally asks once per connection, and

@@ -101,7 +101,10 @@ func (c *call) replace(kind document.ChangeKind, from, to *document.Snapshot) bo
 		patches = []byte("[{}]") // any change brings a room back
 	}
 	c.doc.Journal.SetKind(kind)
-	w := &write{Write: patch.Write{DryRun: c.DryRun}, client: c.Client, restores: true, reverts: kind == document.ChangeRevert}
+	w := &write{Write: patch.Write{DryRun: c.DryRun}, client: c.Client, restores: true}
+	if kind == document.ChangeRevert {
+		w.kind = policy.Revert
+	}
 	w.authors, _ = document.AuthorsIn(c.doc, to, false)
 	if !c.write(w, patches) {
 		return false

@@ -97,7 +97,7 @@ func (s *State) begin(e *Event, x *session) {
 		s.doc.Journal.Begin(e.author(x), e.Now)
 	}
 	l := s.limits
-	s.views.Begin(clientview.Settings{Now: e.Now, Rules: l.rules, RolesEnforced: l.hasRoles() && !l.rules.Report, NewKeysRevive: l.has(withAuthors), Exact: l.has(withExactMerges)})
+	s.views.Begin(clientview.Settings{Now: e.Now, Rules: l.rules, RolesEnforced: l.hasRoles() && !l.rules.Report, NewKeysRevive: l.has(withAuthors), CleanAnswers: l.has(withCleanAnswers)})
 	if s.before, s.moderation.regranted = s.doc.Timestamp(), nil; s.measuresAreStale(e) {
 		s.enforceMeasures()
 	}

@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"slices"
-
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
@@ -14,18 +12,17 @@ import (
 type write struct {
 	patch.Write
 	room *State
+	kind policy.Kind
 
 	// These are for a client's write.
 	session *session
 	role    *rules.Role     // nil unless the session's role restricts it
-	resent  bool            // see [policy.Write.Resent]
 	size    int             // of the document patches as they arrived, in bytes
 	marked  map[string]bool // the entities that the client calls its own; see marks.go
 
 	// These are for the server's write.
 	client   string                    // the client id that the broadcast shows
 	restores bool                      // it puts back earlier work, so violations are removed and do not fail it
-	reverts  bool                      // it is a revert, which must keep later work
 	repairs  bool                      // it repairs the room, and may delete a singleton to remove a field
 	removals protocol.ComponentPatches // unchecked deletions to apply first, so that recovered components lose fields
 
@@ -64,9 +61,5 @@ func (w *write) init(x *session, m *protocol.Message) {
 	}
 }
 
-// merged returns a write for a part of the answer w. The entities that it creates have no author; see [write.reclaim].
-func (w *write) merged(entries protocol.ComponentPatches) *write {
-	m := &protocol.Message{Document: *patch.ListOf(slices.Clone(entries))} // checks remove entries in place
-	patch.Reencode(&m.Document)
-	return &write{Write: patch.Write{Message: m, Origin: patch.Merged}, room: w.room, session: w.session, role: w.role}
-}
+// isRestricted reports whether the writer's role forbids something, and is enforced.
+func (w *write) isRestricted() bool { return w.role != nil && !w.room.limits.rules.Report }

@@ -41,7 +41,7 @@ func (r *Room) mayBeAwaited(w *patch.Write, writer *View, key []byte) bool {
 		return r.doc.Entities().Components(entity) == 0
 	}
 	// Rules may have refused an entity that has links to it, and a page's undo or redo then creates the entity.
-	return writer == nil || !writer.isBuffered(w.ID) || r.Exact && r.Rules != nil
+	return writer == nil || !writer.isBuffered(w.ID) || r.CleanAnswers && r.Rules != nil
 }
 
 // resendLinks returns the links to the entities that the event has brought back. They count towards the writer's

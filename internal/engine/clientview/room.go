@@ -30,8 +30,8 @@ type Settings struct {
 	RolesEnforced bool
 	// NewKeysRevive means that a deleted entity also comes back through a component that it never had. Earlier editions lack it.
 	NewKeysRevive bool
-	// Exact keeps the workarounds out of the clients' answers to a resync; see answer.go. Earlier editions lack it.
-	Exact bool
+	// CleanAnswers keeps the workarounds out of the clients' answers to a resync; see answer.go. Earlier editions lack it.
+	CleanAnswers bool
 }
 
 // event is the state that lasts from [Room.Begin] to [Room.End].

@@ -188,7 +188,7 @@ func (v *View) AmendResync(edits protocol.ComponentPatches, parts document.Parts
 		return v.complete(nil, parts, nil)
 	}
 	regained := maps.Clone(v.pending.relinked) // the answer may have brought links to them
-	if regained == nil && v.room.Exact {
+	if regained == nil && v.room.CleanAnswers {
 		regained, v.pending.flushed = v.pending.flushed, nil
 	}
 	for _, c := range parts {

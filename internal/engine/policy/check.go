@@ -43,8 +43,25 @@ var checks = [...]func(*Checker){
 	(*Checker).breakCycles,
 }
 
+// Kind says how a write relates to the room's past.
+type Kind uint8
+
+const (
+	// Edit is new work.
+	Edit Kind = iota
+	// EditOfLost is a client's edit of lost state, so a field that the document lacks may have had any value.
+	EditOfLost
+	// Resent is lost state from a client. Its links to refused entities stay, since others may supply those entities.
+	Resent
+	// Recovered is lost state from the archive. The room had accepted it before, so no limit applies.
+	Recovered
+	// Revert puts back earlier values, and must keep later work.
+	Revert
+)
+
 // Write is the input of the checks.
 type Write struct {
+	Kind               Kind
 	Document, Presence *protocol.List
 
 	Role    *rules.Role // nil for a backend, for a role that forbids nothing, and for trusted lost state
@@ -55,18 +72,16 @@ type Write struct {
 	Present PresenceKeys
 	// Sanitize asks for patches without the violations. Otherwise violations are only reported.
 	Sanitize bool
-	// Recovered means that the room had accepted the write before and lost it, so no limit applies.
-	Recovered bool
-	// Resent means that a client supplies lost state. Its links to refused entities stay, since others may supply those entities.
-	Resent bool
-	// EditsLost means that a client edits lost state, so a field that the document lacks may have had any value.
-	EditsLost bool
-	// KeepsRepeatedLinks breaks a cycle at a link that the write does not name, if it can. Earlier editions lack it.
-	KeepsRepeatedLinks bool
-	// Older means that the write brings back links that are older than the room's, so a cycle is broken at the write's own link.
-	Older bool
+	// KeepsLaterLinks breaks a cycle at the write's own link if that is older than the room's links, and otherwise at a link
+	// that the write does not name, if it can. Earlier editions lack it.
+	KeepsLaterLinks bool
 	// Strict means that a lock covers its own entity, and that following gives no right to bindings. Earlier editions lack it.
 	Strict bool
+}
+
+// yields reports whether a cycle is broken at the write's own link, because that link is older than the room's.
+func (w *Write) yields() bool {
+	return w.KeepsLaterLinks && (w.Kind == Resent || w.Kind == Recovered || w.Kind == Revert)
 }
 
 // PresenceKeys is the presence keys that a room's clients have created.

@@ -13,7 +13,7 @@ import (
 func (c *Checker) limitEntities() {
 	l := c.verdict.Document
 	most, n := c.rules.MaxEntities, creations(l)
-	if most == 0 || n == 0 || c.doc.Len()+n <= most || c.write.Recovered {
+	if most == 0 || n == 0 || c.doc.Len()+n <= most || c.write.Kind == Recovered {
 		return
 	}
 	excess, reported := ExcessEntities(c.doc, l, most), map[string]bool{}

@@ -16,14 +16,14 @@ type permissions struct {
 	locks   []rules.Lock // the locks that apply to the role
 	subject string
 	strict  bool // see [Write.Strict]
-	lost    bool // see [Write.EditsLost]
+	lost    bool // see [EditOfLost]
 
 	entities *document.EntityIndex // nil until it is needed
 	key      []byte                // a buffer
 }
 
 func (a *permissions) reset(d *document.Document, r *rules.Logged, w *Write) {
-	if *a = (permissions{doc: d, rules: r, role: w.Role, subject: w.Subject, strict: w.Strict, lost: w.EditsLost, key: a.key}); r != nil && !w.Role.Unlock {
+	if *a = (permissions{doc: d, rules: r, role: w.Role, subject: w.Subject, strict: w.Strict, lost: w.Kind == EditOfLost, key: a.key}); r != nil && !w.Role.Unlock {
 		a.locks = r.Locks
 	}
 }

@@ -124,7 +124,7 @@ func (r *roleCheck) allows(p *protocol.ComponentPatch) bool {
 	if !r.rejectFields(p, c, r.may.lockedFields(p, c), rules.ByLock) {
 		return false
 	}
-	if r.rejectedCreates != nil && !r.checker.write.Resent {
+	if r.rejectedCreates != nil && r.checker.write.Kind != Resent {
 		r.clearDangling(p)
 	}
 	if p.Exists == protocol.Creates && len(r.list.Patches) > 1 {

@@ -12,8 +12,8 @@ import (
 
 // breakCycles keeps the trees free of cycles. A write that closes a cycle is accepted, and an earlier link of the cycle
 // is cleared in the same change. Refusing the write would leave the cycle in a client that reconnects with it: that
-// client ignores corrections of its offline edits at first, and a cycle freezes its editor. If the write is
-// [Write.Older], the earlier link is the write's own.
+// client ignores corrections of its offline edits at first, and a cycle freezes its editor. If the write
+// brings back older work, the earlier link is the write's own.
 func (c *Checker) breakCycles() {
 	for i := range c.rules.Trees {
 		if t, starts := treeAfter(c.doc, &c.rules.Trees[i], c.verdict.Document); len(starts) > 0 {
@@ -29,7 +29,7 @@ func (c *Checker) breakCyclesOf(t *tree, starts []string) {
 	var cleared protocol.ComponentPatches
 	for _, cycle := range t.cycles(starts) {
 		child := t.weakest(c.candidates(t, cycle, mayChange), mayChange)
-		p := t.clearing(child, c.write.Older || !t.isNew(child) && !t.moved[child])
+		p := t.clearing(child, c.write.yields() || !t.isNew(child) && !t.moved[child])
 		key := string(p.Key)
 		if cleared = append(cleared, p); !c.write.Sanitize { // the writer wants to know which of its own links is wrong
 			key = cycle[slices.IndexFunc(cycle, t.isNew)] + t.suffix
@@ -47,11 +47,11 @@ func (c *Checker) breakCyclesOf(t *tree, starts []string) {
 // candidates returns the entities of a cycle whose link may be cleared. A returning client ignores the correction of a
 // link that it has written too, even with the same value, so other links come first.
 func (c *Checker) candidates(t *tree, cycle []string, mayChange func(*document.Component) bool) []string {
-	if c.write.Older {
+	if c.write.yields() {
 		return slices.DeleteFunc(slices.Clone(cycle), func(entity string) bool { return !t.isNew(entity) })
 	}
 	unwritten := slices.DeleteFunc(slices.Clone(cycle), func(entity string) bool { return t.written[entity] != "" || !mayChange(t.component(entity)) })
-	if len(unwritten) > 0 && c.write.KeepsRepeatedLinks {
+	if len(unwritten) > 0 && c.write.KeepsLaterLinks {
 		return unwritten
 	}
 	return cycle

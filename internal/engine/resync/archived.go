@@ -11,7 +11,8 @@ import (
 // room has been restored or deleted since. removals has deletions to apply before Lost, in the same change: no
 // patch can remove a single field, so such a component is deleted and created again.
 func MergeArchived(d, lost *document.Document) (m *Merge, removals protocol.ComponentPatches) {
-	if m = newMerge(d, &Pending{Saw: lost.Timestamp()}); m.superseded {
+	m = newMerge(d, &Pending{Saw: lost.Timestamp()}, Sender{Literal: true})
+	if m.rank.superseded {
 		return nil, nil
 	}
 	for c := range lost.Components().All() {
@@ -38,7 +39,7 @@ func MergeArchived(d, lost *document.Document) (m *Merge, removals protocol.Comp
 func (m *Merge) replaced(lost *document.Document, c *document.Component) (whole, removes bool) {
 	key := []byte(c.Key)
 	mine := m.doc.Live(key)
-	if mine == nil || lost.WrittenAt(c, patch.ExistsTrue.Name) <= m.since || m.roomWinsAny(mine, key) {
+	if mine == nil || lost.WrittenAt(c, patch.ExistsTrue.Name) <= m.rank.since || m.rank.roomWinsAny(mine, key) {
 		return false, false
 	}
 	if !c.IsLive() { // a singleton's tombstone must keep its version, which no patch can do
@@ -50,9 +51,9 @@ func (m *Merge) replaced(lost *document.Document, c *document.Component) (whole,
 
 // EditedSince reports whether the room has any value that is more recent than the lost state.
 func (m *Merge) EditedSince() bool {
-	for c := range m.doc.Components().OnPagesAfter(float64(m.saw)) {
+	for c := range m.doc.Components().OnPagesAfter(float64(m.rank.saw)) {
 		for field := range c.Fields() {
-			if m.recency(field.Timestamp) > m.saw {
+			if m.rank.recency(field.Timestamp) > m.rank.saw {
 				return true
 			}
 		}

@@ -8,8 +8,11 @@
 //
 //	trust.go     Reconnect: whether a client has seen lost changes, and whether its answer may bypass its role
 //	pending.go   what the room remembers while it waits for an answer
-//	merge.go     which values of an answer the room takes, and which the client must be corrected about
-//	record.go    what the room remembers of an answer, to rank later answers against it
+//	ranking.go   whose value is later, the room's or the client's
+//	merge.go     which components of an answer the room takes
+//	field.go     which fields it takes: from the facts about a field to its outcome
+//	mismatch.go  what the client must be corrected about
+//	evidence.go  what an answer proves, which the room remembers to rank later answers
 //	rewritten.go which values of an answer are later work, although the room has the same values
 //	authors.go   which entities get their lost author back
 //	archived.go  the same merge, for a lost state that the archive supplies
@@ -40,6 +43,20 @@ type Pending struct {
 // maxOwn bounds [Pending.Own]. Further fields are treated like the rest of the answer.
 const maxOwn = 4096
 
+// ownEdits is [Pending.Own] as a set.
+type ownEdits map[uint64]bool
+
+// has reports whether the client has edited a field. A nil field stands for the creation or deletion of the component.
+func (o ownEdits) has(key, field []byte) bool { return o[patch.Hash(key, field)] }
+
+func (r *Pending) ownEdits() ownEdits {
+	own := ownEdits{}
+	for _, hash := range r.Own {
+		own[hash] = true
+	}
+	return own
+}
+
 // AskedAt notes the room's timestamp at which the client is asked.
 func (r *Pending) AskedAt(timestamp int64) *Pending {
 	if r == nil {
@@ -50,14 +67,14 @@ func (r *Pending) AskedAt(timestamp int64) *Pending {
 
 // WithEdits notes the client's edits that may have no effect yet, because they build on lost state: deltas, and
 // updates to missing components. The answer will have their results. An update of a missing singleton creates the
-// singleton at once, so the answer must not repeat that update. Without exact, as in earlier editions, it does.
-func (r *Pending) WithEdits(d *document.Document, l *protocol.List, exact bool) *Pending {
+// singleton at once, so the answer must not repeat that update. With literal, it does; see [Sender.Literal].
+func (r *Pending) WithEdits(d *document.Document, l *protocol.List, literal bool) *Pending {
 	if r == nil {
 		return nil
 	}
 	own := slices.Clip(r.Own)
 	for _, p := range patch.Entries(l) {
-		missing := d.Live(p.Key) == nil && (!exact || !patch.IsSingleton(p.Key))
+		missing := d.Live(p.Key) == nil && (literal || !patch.IsSingleton(p.Key))
 		for _, f := range p.Fields {
 			if p.Exists != protocol.Updates || !missing && !f.IsDelta || len(own) == maxOwn {
 				continue

@@ -20,21 +20,21 @@ func TestMergeSortsAnAnswer(t *testing.T) {
 	d := commit(t, document.New(), `{"a":{"_exists":true,"x":1,"y":1}}`)
 	d.AddGap(now)
 	commit(t, d, `{"a":{"y":7}}`)
-	pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, `{"b":{"z":9}}`), true)
-	m := MergeAnswer(d, pending, enginetest.Patches(t, `{"a":{"x":5,"y":5},"b":{"_exists":true,"z":9}}`), Sender{Exact: true})
+	pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, `{"b":{"z":9}}`), false)
+	m := MergeAnswer(d, pending, enginetest.Patches(t, `{"a":{"x":5,"y":5},"b":{"_exists":true,"z":9}}`), Sender{})
 	enginetest.Compare(t, "lost state and edits", string(patch.Encode(patch.NonEmpty(m.Lost, m.Edits))), `[{"a":{"x":5},"b":{"_exists":true,"z":9}},{"b":{"z":9}}]`)
 	enginetest.Compare(t, "corrections", string(m.Corrections().AppendJSON(nil)), `{"a":{"y":7}}`)
 }
 
 func TestAnswerDoesNotRepeatTheEditThatCreatedASingleton(t *testing.T) {
 	const edit = `{"SINGLETON/S":{"x":1}}`
-	for exact, want := range map[bool]string{true: `[]`, false: `[` + edit + `]`} {
+	for literal, want := range map[bool]string{false: `[]`, true: `[` + edit + `]`} {
 		d := commit(t, document.New(), `{"a":{"_exists":true}}`)
 		d.AddGap(now)
-		pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, edit), exact)
+		pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, edit), literal)
 		commit(t, d, `{"SINGLETON/S":{"_exists":true,"x":1}}`)
 		commit(t, d, `{"SINGLETON/S":{"x":2}}`)
-		m := MergeAnswer(d, pending, enginetest.Patches(t, edit), Sender{Exact: exact})
+		m := MergeAnswer(d, pending, enginetest.Patches(t, edit), Sender{Literal: literal})
 		enginetest.Compare(t, "writes", string(patch.Encode(patch.NonEmpty(m.Lost, m.Edits))), want)
 	}
 }
@@ -67,10 +67,10 @@ func TestLargeAnswerKeepsOutOnlyTheFieldsThatItHasSupplied(t *testing.T) {
 		d.AddGap(now)
 		ada := (&Pending{Saw: 9}).WithForbidden(&enginetest.Patches(t, `{"edited":{"x":7}}`).Patches[0][0])
 		answer := `{` + board + `,"moved":{` + fields(refused, 1) + `},"gone":{"_exists":false},"edited":{"x":7}}`
-		MergeAnswer(d, ada, enginetest.Patches(t, answer), Sender{Exact: true, Restricted: true}).Record(false)
+		MergeAnswer(d, ada, enginetest.Patches(t, answer), Sender{Restricted: true}).Record(false)
 
 		const lost = `"moved":{"f0":1},"gone":{"_exists":false},"edited":{"x":1}`
-		bob := MergeAnswer(d, &Pending{Saw: 5}, enginetest.Patches(t, `{"same":{"f0":1},`+lost+`}`), Sender{Exact: true})
+		bob := MergeAnswer(d, &Pending{Saw: 5}, enginetest.Patches(t, `{"same":{"f0":1},`+lost+`}`), Sender{})
 		enginetest.Compare(t, fmt.Sprint(refused, " refused"), string(patch.Encode(patch.NonEmpty(bob.Lost))), `[{`+lost+`}]`)
 	}
 }
@@ -86,13 +86,13 @@ func TestSecondLargeAnswerIsRecordedOnlyIfItConfirmsMore(t *testing.T) {
 	d.AddGap(now)
 	sue, tess := (&Pending{Saw: 9}).WithForbidden(&enginetest.Patches(t, `{"k":{"x":7}}`).Patches[0][0]), &Pending{Saw: 9}
 	for range 2 {
-		MergeAnswer(d, sue, enginetest.Patches(t, answer(7)), Sender{Exact: true, Restricted: true}).Record(false)
-		MergeAnswer(d, tess, enginetest.Patches(t, answer(0)), Sender{Exact: true}).Record(false)
+		MergeAnswer(d, sue, enginetest.Patches(t, answer(7)), Sender{Restricted: true}).Record(false)
+		MergeAnswer(d, tess, enginetest.Patches(t, answer(0)), Sender{}).Record(false)
 	}
 	if n := len(d.Record().Fills); n != 2 {
 		t.Errorf("the room has recorded %d answers, want 2", n)
 	}
-	if bob := MergeAnswer(d, &Pending{Saw: 5}, enginetest.Patches(t, answer(1)), Sender{Exact: true}); bob.Lost != nil {
+	if bob := MergeAnswer(d, &Pending{Saw: 5}, enginetest.Patches(t, answer(1)), Sender{}); bob.Lost != nil {
 		t.Errorf("the room takes the older %s", patch.Encode(patch.NonEmpty(bob.Lost)))
 	}
 }

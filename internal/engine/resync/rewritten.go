@@ -15,13 +15,13 @@ const maxScanned = 1 << 16
 
 // rewritten returns hashes of the fields and whole components that were written again with the room's value. A restricted
 // client counts only for its own entities, because the correction of a refused edit looks the same.
-func (m *Merge) rewritten(answer *protocol.List, from Sender) (hashes []uint32) {
-	if earlierLoss := len(m.doc.Gaps) > 0 && m.doc.Gaps[0].After < m.since; !earlierLoss || from.Restricted && !from.Trusted {
+func (e *evidence) rewritten(answer *protocol.List, from Sender) (hashes []uint32) {
+	if earlierLoss := len(e.rank.doc.Gaps) > 0 && e.rank.doc.Gaps[0].After < e.rank.since; !earlierLoss || from.Restricted && !from.Trusted {
 		return nil
 	}
-	upto, author := m.latestUnnamed(answer), document.AuthorNamed(from.Subject)
+	upto, author := e.latestUnnamed(answer), document.AuthorNamed(from.Subject)
 	for _, p := range patch.Entries(answer) {
-		c := m.doc.Get(p.Key)
+		c := e.rank.doc.Get(p.Key)
 		if c == nil || from.Restricted && (author == document.NoAuthor || c.Author() != author) {
 			continue
 		}
@@ -30,7 +30,7 @@ func (m *Merge) rewritten(answer *protocol.List, from Sender) (hashes []uint32) 
 			fields = []protocol.Field{*exists}
 		}
 		for _, f := range fields {
-			if len(hashes) == maxSame || m.own[patch.Hash(p.Key, f.Name)] || m.doc.WrittenAt(c, f.Name) > upto || !m.doc.Value(c, f.Name).EqualInJS(f.Value) {
+			if len(hashes) == maxSame || e.own.has(p.Key, f.Name) || e.rank.doc.WrittenAt(c, f.Name) > upto || !e.rank.doc.Value(c, f.Name).EqualInJS(f.Value) {
 				continue
 			}
 			if patch.IsExists(f) {
@@ -43,7 +43,7 @@ func (m *Merge) rewritten(answer *protocol.List, from Sender) (hashes []uint32) 
 }
 
 // latestUnnamed returns the timestamp of the latest value from before the loss that the answer lacks.
-func (m *Merge) latestUnnamed(answer *protocol.List) (latest int64) {
+func (e *evidence) latestUnnamed(answer *protocol.List) (latest int64) {
 	named := map[uint64]bool{}
 	for _, p := range patch.Entries(answer) {
 		named[patch.Hash(p.Key, nil)] = p.Exists != protocol.Updates
@@ -52,7 +52,7 @@ func (m *Merge) latestUnnamed(answer *protocol.List) (latest int64) {
 		}
 	}
 	scanned := 0
-	for c := range m.doc.Components().All() {
+	for c := range e.rank.doc.Components().All() {
 		key := []byte(c.Key)
 		if scanned += c.Len(); scanned > maxScanned {
 			break
@@ -61,7 +61,7 @@ func (m *Merge) latestUnnamed(answer *protocol.List) (latest int64) {
 			continue
 		}
 		for f := range c.Values() {
-			if latest < f.Timestamp && f.Timestamp <= m.since && !named[patch.Hash(key, []byte(f.Name))] {
+			if latest < f.Timestamp && f.Timestamp <= e.rank.since && !named[patch.Hash(key, []byte(f.Name))] {
 				latest = f.Timestamp
 			}
 		}

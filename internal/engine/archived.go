@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -70,6 +71,7 @@ func (c *call) recoverChanges(lost *document.Document) {
 // writeRecovered checks and commits one patch without deltas as w.
 func (c *call) writeRecovered(w *write, entries protocol.ComponentPatches) {
 	w.Message, w.Origin, w.room = new(protocol.Message), patch.Recovered, c.room
+	w.kind = policy.Recovered
 	w.Document.Patches = []protocol.ComponentPatches{entries}
 	patch.Reencode(&w.Document)
 	c.doc.Journal.SetKind(document.ChangeResent)

@@ -1,0 +1,135 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/policy"
+	"github.com/weftsync/weft/internal/engine/resync"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// A room that has lost changes gets them back from its clients. Package resync decides which values of a client's answer
+// are lost state. This file checks and commits those values like any other write.
+
+// receiveAnswer takes the answer to a resync as two writes: the state that the room had lost, and the client's own
+// edits of that state. Then it corrects the client, which has ignored the room's values for everything in its answer.
+func (x *session) receiveAnswer(w *write) {
+	s := x.room
+	s.merged = true
+	w.Origin = patch.Answer
+	if s.limits.has(withRules) {
+		x.view.Prepare(&w.Write)
+	}
+	r := w.split(x.resync)
+	x.resync = nil
+	accepted := r.commit()
+	r.report()
+	if !accepted || x.closeIfOverAllowance(w) {
+		return
+	}
+
+	x.send(protocol.Ack(w.ID, s.doc.Timestamp()))
+	x.sendClearedLinks(r.lost)
+	x.view.TookLost(r.merge.Lost)
+	x.sendCorrection(x.view.AmendResync(r.merge.Edits, r.merge.Corrections()))
+	x.sendParts(x.view.Acknowledged(&w.Write))
+	x.correct(w)
+}
+
+// recovery is an answer to a resync, and the writes that the room makes of it.
+type recovery struct {
+	answer *write
+	merge  *resync.Merge
+	lost   *write
+	edits  *write
+}
+
+// split merges the answer w with the room, and changes nothing yet.
+func (w *write) split(pending *resync.Pending) *recovery {
+	s := w.room
+	from := resync.Sender{
+		Subject:    w.author,
+		Now:        s.now,
+		Restricted: w.role != nil,
+		Trusted:    pending.Trusted(s.doc, s.now),
+		Refused:    slices.Concat(w.Correct.Patches...),
+		Literal:    !s.limits.has(withOwnEditsApart),
+	}
+	merge := resync.MergeAnswer(s.doc, pending, &w.Document, from)
+	if w.isRestricted() && !from.Literal {
+		merge.OmitEdits()
+	}
+	r := &recovery{answer: w, merge: merge, lost: w.merged(merge.Lost), edits: w.merged(merge.Edits)}
+	r.lost.Presence = w.Presence
+	if !from.Literal {
+		r.lost.kind = policy.Resent
+		r.edits.kind = policy.EditOfLost
+	}
+	if from.Trusted {
+		r.lost.role = nil
+	}
+	return r
+}
+
+// merged returns a write for a part of the answer w. The entities that it creates have no author; see [recovery.reclaim].
+func (w *write) merged(entries protocol.ComponentPatches) *write {
+	m := &protocol.Message{Document: *patch.ListOf(slices.Clone(entries))} // checks remove entries in place
+	patch.Reencode(&m.Document)
+	return &write{Write: patch.Write{Message: m, Origin: patch.Merged}, room: w.room, session: w.session, role: w.role}
+}
+
+// commit checks and commits the writes, and reports whether the room has accepted them.
+func (r *recovery) commit() bool {
+	s := r.answer.room
+	s.doc.Journal.SetKind(document.ChangeResent)
+	r.reclaim()
+	r.lost.check()
+	if !r.lost.commit() {
+		return false
+	}
+	wrote := len(r.lost.Document.Patches) > 0 || r.answer.role == nil && !s.limits.has(withRankedAnswers)
+	r.merge.Record(r.merge.Lost != nil && wrote)
+	s.doc.Journal.SetKind(document.ChangeEdit)
+	if r.merge.Kept != nil { // unchecked, since the room has these values: a new timestamp keeps other answers from replacing them
+		r.answer.merged(r.merge.Kept).commit()
+	}
+	r.edits.check()
+	return r.edits.commit()
+}
+
+// report gives the answer the results of its writes, for the client's corrections and for [State.Changed].
+func (r *recovery) report() {
+	w := r.answer
+	w.Correct.Patches = slices.Concat(w.Correct.Patches, r.lost.Correct.Patches, r.edits.Correct.Patches)
+	w.CorrectFields = slices.Concat(r.lost.CorrectFields, r.edits.CorrectFields)
+	w.voidDeletions = slices.Concat(r.lost.voidDeletions, r.edits.voidDeletions)
+	w.Document.Raw = patch.Encode(slices.Concat(r.lost.Document.Patches, r.edits.Document.Patches))
+}
+
+// reclaim makes the writer of an answer the author of the entities that it has marked. The entities that are back already get
+// their author in a change of its own, so that the writer's role covers them in the rest of the answer.
+func (r *recovery) reclaim() {
+	w := r.answer
+	missing, resent := resync.Claimed(w.room.doc, w.marked, w.author, w.room.now)
+	if len(missing) > 0 {
+		r.lost.authors = missing
+		r.edits.authors = maps.Clone(missing)
+	}
+	if len(resent) > 0 {
+		change := w.merged(nil)
+		change.authors, change.Document = resent, protocol.List{Patches: []protocol.ComponentPatches{nil}, Raw: []byte("[{}]")}
+		change.commit()
+	}
+}
+
+// unstamp repeats the deletions of components that the room has never had, with timestamp 0. Such a deletion is no change
+// of the room. The client must not supply it after another loss, since it would keep out the copies of other clients.
+func (x *session) unstamp(sent document.Parts) {
+	known := func(c *document.Component) bool { return x.room.doc.Get([]byte(c.Key)) != nil }
+	if unknown := slices.DeleteFunc(slices.Clone(sent), known); len(unknown) > 0 {
+		x.room.out.sendDiff(x.id, newCorrection(0, unknown))
+	}
+}
