@@ -144,7 +144,6 @@ type Manager struct {
 	history *history.History // nil without an archive
 	config  Config
 	inbound *driver.Inbound
-	started time.Time
 	stats   stats
 	cpu     *flow.CPU
 	// savers and flushers limit background saves, and saves that a caller waits for.
@@ -196,7 +195,6 @@ func newManager(c Config) *Manager {
 	c.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "joined"})
 	m := &Manager{
 		config:   c,
-		started:  time.Now(),
 		rooms:    map[string]*loading{},
 		cpu:      flow.NewCPU(flow.HalfOfProcessors()),
 		savers:   saveSlots(c.SavesAtOnce),

@@ -220,7 +220,7 @@ func (n *nodeLog) saveTail(ctx context.Context, id string) error {
 	return err
 }
 
-// load adds a room's changes in the log to its stored state, and decides whether resyncs may bypass its roles.
+// load adds a room's changes in the log to its stored state.
 func (n *nodeLog) load(ctx context.Context, c *Config, id string, stored *Snapshot) (*wal.Writer, wal.Replayed, error) {
 	log := n.log.Load()
 	if c.Storage == nil {
@@ -228,9 +228,7 @@ func (n *nodeLog) load(ctx context.Context, c *Config, id string, stored *Snapsh
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.StorageTimeout)
 	defer cancel()
-	w, r, err := log.Load(ctx, id, stored, wal.HomeOf(c.Storage).Files)
-	r.Snapshot = n.manager.opened(r.Snapshot, log.Whole() && r.Lost == nil)
-	return w, r, err
+	return log.Load(ctx, id, stored, wal.HomeOf(c.Storage).Files)
 }
 
 func (n *nodeLog) loadStored(ctx context.Context, id string) (*Snapshot, error) {

@@ -46,7 +46,11 @@ func (c *call) recoverErasure(lost *document.Document) {
 
 // recoverChanges merges a lost state like the answer of a client that has seen it.
 func (c *call) recoverChanges(lost *document.Document) {
-	merge, removals := resync.MergeArchived(c.doc, lost)
+	var earlier *resync.Earlier
+	if !c.limits.has(withRolesInResyncs) {
+		earlier = new(resync.Earlier)
+	}
+	merge, removals := resync.MergeArchived(c.doc, lost, earlier)
 	if merge == nil {
 		return
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -15,9 +14,7 @@ import (
 // the write. If not, a client's session is closed.
 func (w *write) commit() bool {
 	s := w.room
-	if s.doc.Timestamp() == 0 && w.beginsRoom() {
-		resync.Distrust(s.doc, s.now)
-	}
+	w.distrustNewRoom()
 	s.views.BeforeCommit(&w.Write, w.session.viewOrNil())
 	switch {
 	case w.refusal != nil || !w.HasPatches():
@@ -31,22 +28,6 @@ func (w *write) commit() bool {
 		w.session.close(*w.refusal)
 	}
 	return w.refusal == nil
-}
-
-// beginsRoom reports whether the first write to an empty room shows that the room is new. A node cannot tell its first
-// start from the loss of all rooms, so even a new room has a gap, through which a resync could bypass the roles. The
-// room counts as new unless the writer or an unrestricted client claims to know an earlier state of it.
-func (w *write) beginsRoom() bool {
-	l := w.room.limits
-	if !l.hasRoles() || !w.From(patch.OwnEdit) || len(w.Document.Patches) == 0 && w.excessEntities == 0 {
-		return false
-	}
-	for _, x := range w.room.roster.sessions {
-		if x.resync != nil && (x == w.session || !l.has(withStrictTrust) || l.rules.Frees(l.rules.Role(x.grant.Role))) {
-			return false
-		}
-	}
-	return true
 }
 
 func (w *write) commitForClient() (applied bool) {

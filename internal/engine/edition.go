@@ -34,6 +34,10 @@ const (
 	withSubjects        edition = 4 // bans and grants of subjects, and observers learn who has made a change
 	withMissingKeys     edition = 4 // a backend learns which entries of its write found no component, also on a retry
 	withMarks           edition = 4 // a lost entity gets its author back from the author's client
+
+	// Release 0.6.
+	withRolesInResyncs edition = 5 // an answer counts only for what its role may write; earlier.go has what came before
+	withUsableMarks    edition = 5 // a session gets only the marks that its role can use
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.

@@ -51,7 +51,7 @@ func (c *call) create() {
 		}
 	}
 	record.Created, record.Deleted = d.Timestamp() == 0, 0
-	if d.SetRecord(record); c.limits.hasRoles() { // a copy or a template has lost nothing
+	if d.SetRecord(record); c.limits.hasRoles() { // see earlier.go
 		resync.Distrust(d, c.now)
 	}
 }

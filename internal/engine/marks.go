@@ -6,6 +6,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -19,8 +20,19 @@ const maxMissedMarks = 2000
 // needsMarks reports whether a role depends on authors.
 func (l *Limits) needsMarks() bool { return l.hasRoles() && l.has(withMarks) && l.rules.UsesAuthors() }
 
-// getsMarks reports whether a session is a page that has caught up.
-func (x *session) getsMarks() bool { return x.subject != "" && !x.silent && !IsBackend(x.id) }
+// getsMarks reports whether a session is a page that has caught up, and whose answer the room would take.
+func (x *session) getsMarks() bool {
+	l := x.room.limits
+	writes := x.MayWrite() && (l.rules.Report || l.rules.Role(x.grant.Role) != rules.Reader)
+	return x.subject != "" && !x.silent && !IsBackend(x.id) && (writes || !l.has(withUsableMarks))
+}
+
+// getsMissedMarks reports whether a session also gets the marks for older entities, which may be many. A role that does not depend on
+// authors needs marks only to keep other users from claiming its entities, and a room loses the new entities first.
+func (x *session) getsMissedMarks() bool {
+	l := x.room.limits
+	return l.needsMarks() && x.getsMarks() && (l.rules.Role(x.grant.Role).UsesAuthors() || !l.has(withUsableMarks))
+}
 
 // sendMarks sends the marks for some entities. The message has a client id, because programs take a patch without a client
 // id for a correction.
@@ -52,7 +64,7 @@ func (s *State) sendNewMarks() {
 // sendMissedMarks sends the marks for the subject's entities that have changed after a timestamp. If there are too many, it
 // prefers the entities that exist, and then the newest, because a room loses those first.
 func (x *session) sendMissedMarks(since float64) {
-	if !x.room.limits.needsMarks() || !x.getsMarks() || x.InlineDiffsLeft() < 0 {
+	if !x.getsMissedMarks() || x.InlineDiffsLeft() < 0 {
 		return
 	}
 	author := document.AuthorNamed(x.subject)

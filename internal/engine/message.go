@@ -77,8 +77,10 @@ func (x *session) sendClearedLinks(w *write) {
 // receiveReconnect takes a client's offline edits, and sends the client the changes that it has missed.
 func (x *session) receiveReconnect(w *write) {
 	s, before := x.room, x.room.doc.Timestamp()
-	claim := resync.Claim{Timestamp: w.LastTimestamp, Writer: !w.ReadOnly, Restricted: w.role != nil, Strict: s.limits.has(withStrictTrust)}
-	agreed, lost := resync.Reconnect(s.doc, claim, s.now)
+	if !w.ReadOnly {
+		w.skipClaimed()
+	}
+	agreed, lost := resync.Agreed(s.doc, w.LastTimestamp, s.now)
 	ahead := !w.ReadOnly && w.LastTimestamp > float64(before)
 	if !x.isModule() || w.LastTimestamp > 0 { // the module keeps its undo history when it fetches the document anew
 		x.erasure.reconnected(s.doc, w.LastTimestamp)

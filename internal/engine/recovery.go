@@ -8,11 +8,23 @@ import (
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/resync"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // A room that has lost changes gets them back from its clients. Package resync decides which values of a client's answer
-// are lost state. This file checks and commits those values like any other write.
+// are lost state. This file checks and commits those values like any other write. The room cannot tell lost work from invented
+// work, so an answer counts only for what its role may write.
+
+// skipClaimed keeps the room from issuing the timestamps that a reconnecting writer has seen.
+func (w *write) skipClaimed() {
+	s := w.room
+	if s.limits.has(withRolesInResyncs) {
+		resync.SkipClaimed(s.doc, w.LastTimestamp, s.now, s.limits.hasRoles())
+	} else {
+		w.weighClaim()
+	}
+}
 
 // receiveAnswer takes the answer to a resync as two writes: the state that the room had lost, and the client's own
 // edits of that state. Then it corrects the client, which has ignored the room's values for everything in its answer.
@@ -45,36 +57,62 @@ type recovery struct {
 	merge  *resync.Merge
 	lost   *write
 	edits  *write
+	// reclaimed has the entities that are back already, and that the answer marks as its writer's.
+	reclaimed document.Authors
 }
 
 // split merges the answer w with the room, and changes nothing yet.
 func (w *write) split(pending *resync.Pending) *recovery {
 	s := w.room
-	from := resync.Sender{
-		Subject:    w.author,
-		Now:        s.now,
-		Restricted: w.role != nil,
-		Trusted:    pending.Trusted(s.doc, s.now),
-		Refused:    slices.Concat(w.Correct.Patches...),
-		Literal:    !s.limits.has(withOwnEditsApart),
-	}
+	missing, reclaimed := w.claims()
+	from := w.sender(pending, reclaimed)
 	merge := resync.MergeAnswer(s.doc, pending, &w.Document, from)
 	if w.isRestricted() && !from.Literal {
 		merge.OmitEdits()
 	}
-	r := &recovery{answer: w, merge: merge, lost: w.merged(merge.Lost), edits: w.merged(merge.Edits)}
+	r := &recovery{answer: w, merge: merge, lost: w.merged(merge.Lost), edits: w.merged(merge.Edits), reclaimed: reclaimed}
+	if len(missing) > 0 {
+		r.lost.authors = missing
+		r.edits.authors = maps.Clone(missing)
+	}
 	r.lost.Presence = w.Presence
 	if !from.Literal {
 		r.lost.kind = policy.Resent
 		r.edits.kind = policy.EditOfLost
 	}
-	if from.Trusted {
+	if from.Earlier != nil && from.Earlier.Trusted {
 		r.lost.role = nil
 	}
 	return r
 }
 
-// merged returns a write for a part of the answer w. The entities that it creates have no author; see [recovery.reclaim].
+// sender describes the writer of an answer.
+func (w *write) sender(pending *resync.Pending, reclaimed document.Authors) resync.Sender {
+	s := w.room
+	from := resync.Sender{Now: s.now, Refused: slices.Concat(w.Correct.Patches...), Literal: !s.limits.has(withOwnEditsApart)}
+	if !s.limits.has(withRolesInResyncs) {
+		from.Earlier = w.earlierSender(pending)
+		return from
+	}
+	from.Reclaimed = reclaimed
+	if w.isRestricted() {
+		from.MayConfirm = policy.NewWitness(s.doc, s.limits.rules, w.role, w.author, reclaimed).MayConfirm
+		from.OnlyCreates = w.role.Change != rules.All
+	}
+	return from
+}
+
+// claims returns the entities that an answer's marks make its writer's; see [resync.Claimed]. Of an entity without a component, the room
+// cannot know that it has ever existed. So such a mark counts only if the writer could take the id by an edit too.
+func (w *write) claims() (missing, resent document.Authors) {
+	s := w.room
+	if w.isRestricted() && !w.role.Create && s.limits.has(withRolesInResyncs) {
+		maps.DeleteFunc(w.marked, func(entity string, _ bool) bool { return s.doc.Entities().Components(entity) == 0 })
+	}
+	return resync.Claimed(s.doc, w.marked, w.author, s.now)
+}
+
+// merged returns a write for a part of the answer w. The entities that it creates have no author, unless they are marked.
 func (w *write) merged(entries protocol.ComponentPatches) *write {
 	m := &protocol.Message{Document: *patch.ListOf(slices.Clone(entries))} // checks remove entries in place
 	patch.Reencode(&m.Document)
@@ -109,18 +147,12 @@ func (r *recovery) report() {
 	w.Document.Raw = patch.Encode(slices.Concat(r.lost.Document.Patches, r.edits.Document.Patches))
 }
 
-// reclaim makes the writer of an answer the author of the entities that it has marked. The entities that are back already get
-// their author in a change of its own, so that the writer's role covers them in the rest of the answer.
+// reclaim gives the reclaimed entities their author in a change of its own, so that the writer's role covers them in the rest of the answer.
 func (r *recovery) reclaim() {
-	w := r.answer
-	missing, resent := resync.Claimed(w.room.doc, w.marked, w.author, w.room.now)
-	if len(missing) > 0 {
-		r.lost.authors = missing
-		r.edits.authors = maps.Clone(missing)
-	}
-	if len(resent) > 0 {
-		change := w.merged(nil)
-		change.authors, change.Document = resent, protocol.List{Patches: []protocol.ComponentPatches{nil}, Raw: []byte("[{}]")}
+	if len(r.reclaimed) > 0 {
+		change := r.answer.merged(nil)
+		change.authors = r.reclaimed
+		change.Document = protocol.List{Patches: []protocol.ComponentPatches{nil}, Raw: []byte("[{}]")}
 		change.commit()
 	}
 }

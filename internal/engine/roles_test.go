@@ -9,7 +9,6 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/internal/rules"
 )
 
@@ -105,19 +104,6 @@ func TestPresenceIsNoWayIntoTheDocument(t *testing.T) {
 	s.says("bob", `{"type":"patch","ephemeralPatches":[{"t/b":{"_exists":false},"s/held":{"_exists":true}}]}`)
 	s.breaks(rules.Place)
 	s.hears("", `[{"s/held":{"_exists":true}}]`)
-}
-
-func TestNewRoomHasLostNothing(t *testing.T) {
-	for _, founded := range []bool{true, false} {
-		s := &story{T: t, state: NewState(nil, Limits{}), now: 1e14, limits: Limits{}.WithDefaults()}
-		if s.under(school()).crash(); founded {
-			s.comes("ada", "teacher", 0, `{"t/b":{"_exists":true}}`)
-		}
-		s.comes("bob", "commenter", 1, `{"c/comment":{"_exists":true}}`)
-		if s.answers("bob", `{"n/b":{"_exists":true}}`); (s.state.doc.Get([]byte(`"n/b"`)) == nil) != founded {
-			t.Errorf("founded is %v, and the room has %s", founded, enginetest.JSON(t, s.state.doc.Snapshot()))
-		}
-	}
 }
 
 func TestNoticesNameTheRole(t *testing.T) {
@@ -239,7 +225,7 @@ func TestRoleJudgesTheRestOfAnOutrankedAnswer(t *testing.T) {
 	for name, want := range map[string]string{"bob": `{"t/b":{"x":0},"s/comment":{"x":1}}`, "eve": `{"t/b":{"x":0}}`} {
 		s := classroom(t)
 		s.edits("bob", `{"s/b":{"_exists":false}}`)
-		s.comes("sue", "commenter", s.state.doc.Timestamp()+50, ``)
+		s.comes("sue", "teacher", s.state.doc.Timestamp()+50, ``)
 		s.answers("sue", `{"s/b":{"_exists":false}}`)
 		s.comes(name, "commenter", s.state.doc.Timestamp()+1, ``)
 		s.answers(name, `{"s/comment":{"_exists":true,"x":1},"s/b":{"_exists":true,"x":2}}`)
@@ -280,44 +266,6 @@ func TestCorrectionThatAnAnswerHidesIsSentAgain(t *testing.T) {
 	s.comes("bob", "student", 5, delta)
 	s.answers("bob", delta)
 	s.hears("bob", `[{"t/b":{"x":0}}]`)
-}
-
-func TestAnswerIsExemptOnlyAfterALoss(t *testing.T) {
-	const answer = `{"t/b":{"_exists":true,"x":7},"s/b":{"_exists":true,"x":7}}`
-	for name, c := range map[string]struct {
-		before  func(*story)
-		offline string
-		exempt  bool
-	}{
-		"a claim":              {before: func(*story) {}},
-		"a second claim":       {before: func(s *story) { s.comes("eve", "student", 9, ``); s.edits("ada", `{"t/b":{"y":0}}`) }},
-		"a crash":              {before: (*story).crash, exempt: true},
-		"a crash, and a claim": {before: func(s *story) { s.crash(); s.comes("eve", "student", s.now+5, ``) }, exempt: true},
-		"a crash long ago":     {before: func(s *story) { s.crash(); s.now += resync.TrustFor }},
-		"a room opened long after": {before: func(s *story) {
-			s.crash()
-			s.state = NewState(resync.OpenedAfter(s.state.doc.Snapshot(), s.now-resync.TrustFor, s.now), Limits{})
-		}},
-		"a crash, and a refusal":  {before: (*story).crash, offline: `{"t/b":{"x":7}}`},
-		"the teacher's word":      {before: func(s *story) { s.comes("eve", "student", 9, ``); s.comes("ada", "teacher", 4, ``) }, exempt: true},
-		"a copy of a sound board": {before: func(s *story) { s.isCopied() }},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := classroom(t)
-			s.handsOver = true
-			c.before(s)
-			s.comes("bob", "student", 5, c.offline)
-			s.hears("bob", `"resync"`)
-			s.answers("bob", answer)
-			x := func(key string) string { return s.state.doc.Value(s.state.doc.Get([]byte(key)), []byte(`"x"`)).Raw() }
-			if x(`"s/b"`) != "7" || (x(`"t/b"`) == "7") != c.exempt {
-				t.Errorf("the room has %s", enginetest.JSON(t, s.state.doc.Snapshot()))
-			}
-			if !c.exempt {
-				s.hears("bob", `"t/b":{"x":0}`)
-			}
-		})
-	}
 }
 
 // isCopied goes on in a copy of the room.

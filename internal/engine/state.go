@@ -68,6 +68,7 @@ func (s *State) Handle(e *Event) []Effect {
 
 func (s *State) apply(e *Event) []Effect {
 	x := s.roster.sessions[e.Session]
+	before := s.Version()
 	switch s.begin(e, x); {
 	case e.Kind == Asked:
 		s.ask(e)
@@ -83,6 +84,7 @@ func (s *State) apply(e *Event) []Effect {
 		x.receive(e.Message)
 		s.end(e, x)
 	}
+	s.prepareRollback(before)
 	return s.out
 }
 

@@ -86,6 +86,9 @@ func (a *Access) Frees(r *Role) bool {
 // UsesAuthors reports whether any role has a right to its own entities only.
 func (a *Access) UsesAuthors() bool { return a.usesAuthors }
 
+// UsesAuthors reports whether the role has a right to its own entities only.
+func (r *Role) UsesAuthors() bool { return r.Change == Own || r.Delete == Own }
+
 // Writes reports whether the component with a key is among those of the role.
 func (r *Role) Writes(key []byte) bool { return r.suffixes == nil || r.suffixes[string(suffixIn(key))] }
 
@@ -97,7 +100,7 @@ func (a *Access) prepare() {
 		*a = Access{}
 	}
 	for _, r := range a.Roles {
-		a.usesAuthors = a.usesAuthors || r != nil && (r.Change == Own || r.Delete == Own)
+		a.usesAuthors = a.usesAuthors || r != nil && r.UsesAuthors()
 		if r != nil && len(r.Components) > 0 {
 			r.suffixes = map[string]bool{}
 			for _, name := range r.Components {

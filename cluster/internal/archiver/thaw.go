@@ -68,9 +68,6 @@ func (p *Partition) Thaw(ctx context.Context, name string, before replog.Partiti
 		was = &replog.Archived{Snapshot: cold.Snapshot, Position: position, SameLog: cold.Place.Born == born}
 		gaps := cold.Snapshot.Forgotten()
 		was.Stale = len(gaps) > 0 && gaps[len(gaps)-1].Before >= began
-		if at := p.config.Hold.Rollbacks().Last; !at.IsZero() {
-			was.WentBack = room.Clock(at)
-		}
 	}
 	now := max(room.Clock(time.Now()), p.env.Lease.Now()/10)
 	snapshot, applied := replog.Thawed(was, before, now)

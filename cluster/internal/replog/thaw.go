@@ -8,10 +8,9 @@ import (
 // Archived is a room as the archive has it.
 type Archived struct {
 	Snapshot *room.Snapshot
-	Position ID    // of the checkpoint that it was made from
-	SameLog  bool  // Position is in this log, and not in one of an earlier Redis
-	Stale    bool  // the archive may have lost later states, and has given the snapshot a gap for them
-	WentBack int64 // when the archive last went back in time, as a [room.Clock] value, or 0
+	Position ID   // of the checkpoint that it was made from
+	SameLog  bool // Position is in this log, and not in one of an earlier Redis
+	Stale    bool // the archive may have lost later states, and has given the snapshot a gap for them
 }
 
 // Thawed returns the checkpoint for a room that has none: the document and the position. was is nil if
@@ -28,11 +27,12 @@ func Thawed(was *Archived, before PartitionCheckpoint, now int64) (*room.Snapsho
 	if was.SameLog && was.Position.After(applied) { // Redis has rolled back
 		applied = was.Position
 	}
-	if !was.SameLog || before.Lost.After(was.Position) {
+	lost := !was.SameLog || before.Lost.After(was.Position)
+	if lost {
 		s = s.Resume(max(now, before.Lost.clock()))
-		s = resync.OpenedAfter(s, max(before.Lost.clock(), was.WentBack), now)
-	} else if was.Stale {
-		s = resync.OpenedAfter(s, was.WentBack, now)
+	}
+	if lost || was.Stale { // the room's next owner may be of an earlier release
+		s = resync.Distrusted(s, now)
 	}
 	return s, applied
 }

@@ -40,15 +40,13 @@ func TestThawed(t *testing.T) {
 	}
 }
 
-func TestThawedRoomTrustsResyncsOnlyJustAfterARollback(t *testing.T) {
-	const now = 100 * resync.TrustFor
+func TestNoReleaseTrustsTheGapOfAThawedRoom(t *testing.T) {
+	const now = 9_000_000
 	for _, sameLog := range []bool{true, false} {
-		for ago, want := range map[int64]bool{resync.TrustFor / 2: true, 2 * resync.TrustFor: false} {
-			was := &Archived{Snapshot: new(room.Snapshot).Forget(now - 5), Position: ID{MS: 20}, SameLog: sameLog, Stale: true, WentBack: now - ago}
-			s, _ := Thawed(was, PartitionCheckpoint{Position: ID{MS: 50}, Lost: ID{MS: 10}}, now)
-			if got := (&resync.Pending{Saw: 1}).Trusted(document.Open(s), now); got != want {
-				t.Errorf("%d after the rollback, in the same log: %v; trusted: %v", ago, sameLog, got)
-			}
+		was := &Archived{Snapshot: new(room.Snapshot).Forget(now - 5), Position: ID{MS: 20}, SameLog: sameLog, Stale: true}
+		s, _ := Thawed(was, PartitionCheckpoint{Position: ID{MS: 50}, Lost: ID{MS: 10}}, now)
+		if (&resync.Pending{Saw: 1}).Trusted(document.Open(s), now) {
+			t.Errorf("the gap is trusted; in the same log: %v", sameLog)
 		}
 	}
 }

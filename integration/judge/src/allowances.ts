@@ -1,8 +1,8 @@
 // The only way in which the judge accepts or avoids a wrong outcome: by an entry of the table, and counted.
-import { Failure } from './failure'
-import { need } from './moves/move'
-import { despiteModule, table } from './table'
-import type { Allowance, Findings, Name } from './table'
+import { Failure, need } from './failure'
+import type { Findings } from './oracle/findings'
+import { table } from './table'
+import type { Allowance, Name } from './table'
 
 type Entry = Allowance & { name: Name }
 
@@ -40,7 +40,7 @@ export class Allowances {
   covering<K extends keyof Findings>(kind: K, finding: Findings[K]): Entry | undefined {
     if ('page' in finding && finding.page.traits.module) return undefined
     const onlyModules = 'mode' in finding && finding.mode.module === 'all'
-    const applies = ({ name }: Entry) => !onlyModules || despiteModule.includes(name) || name === 'singleton-stays' // the room takes a lost singleton from any page
+    const applies = (entry: Entry) => !onlyModules || !('limit' in entry)
     const covers = (entry: Entry) => applies(entry) && (entry[kind] as ((finding: Findings[K]) => unknown) | undefined)?.(finding)
     return entries.find((entry) => !this.lifted.includes(entry.name) && covers(entry)) ?? entries.find(covers)
   }

@@ -3,7 +3,7 @@ import { defineCanvasComponent, defineCanvasSingleton } from '@woven-ecs/canvas-
 import type { AnyCanvasComponentDef } from '@woven-ecs/canvas-store'
 import { field } from '@woven-ecs/core'
 import type { Mode } from './modes'
-import type { Fields, Patch } from './view'
+import type { Fields, Patch } from './patch'
 
 const text = () => field.string().max(16)
 const point = () => field.tuple(field.float64(), 2)

@@ -18,6 +18,12 @@ interface Session {
   role?: string
 }
 
+/** Rights that take the place of a token's. */
+export interface Grant {
+  role?: string
+  permissions?: 'readonly'
+}
+
 /** Names a moment. */
 export type When = { at: number } | { version: string }
 
@@ -82,6 +88,14 @@ export class Backend {
 
   async ban(clientId: string) {
     await this.#must('PUT', `/bans/${clientId}`, { ttl: '1h', reason: 'banned by the judge' })
+  }
+
+  async impose(measure: 'ban' | 'grant', subject: string, grant?: Grant, ttl = '24h') {
+    await this.#must('PUT', `/subjects/${subject}/${measure}`, { ttl, ...grant })
+  }
+
+  async lift(measure: 'ban' | 'grant', subject: string) {
+    await this.#must('DELETE', `/subjects/${subject}/${measure}`)
   }
 
   /** Returns the latest session of a client. */

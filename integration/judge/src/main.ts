@@ -10,7 +10,8 @@ import { runAll } from './pool'
 import type { Play } from './pool'
 import { Report } from './report'
 import { parse } from './storyfile'
-import { despiteModule, table } from './table'
+import { table } from './table'
+import type { Name } from './table'
 
 type Task = (play: Play) => Promise<void>
 
@@ -47,8 +48,8 @@ function seedTask({ name: mode }: Mode, seed: number): Task {
   }
 }
 
-/** A saved story must pass. The story of an allowance must also fail without that allowance, and with the browser module only if `despiteModule` says so. */
-function fileTask(file: string, allowance?: string): Task {
+/** A saved story must pass. The story of an allowance must also fail without that allowance, and with the browser module too, unless it is a limit of the published client. */
+function fileTask(file: string, allowance?: Name): Task {
   const source = { file, text: read(file) }
   parse(file, source.text)
   return async (play) => {
@@ -60,8 +61,8 @@ function fileTask(file: string, allowance?: string): Task {
     const obsolete = `this story passes without the allowance ${allowance}. Take that out of src/table.ts, and move the story up to ${stories}`
     report.verdict(file, !failure ? obsolete : failure.unplayable ? failure.message : undefined)
     const withModule = await play({ source, lifted: [allowance], module: true })
-    const remains = !withModule.failure || withModule.failure.unplayable ? `the module no longer has this limit. Take ${allowance} out of despiteModule` : undefined
-    report.verdict(`${file}, with the browser module`, despiteModule.includes(allowance) ? remains : withModule.failure?.message, withModule.text)
+    const remains = !withModule.failure || withModule.failure.unplayable ? `the module does not need ${allowance}. Make that a limit of the published client in src/table.ts` : undefined
+    report.verdict(`${file}, with the browser module`, 'limit' in table[allowance] ? withModule.failure?.message : remains, withModule.text)
   }
 }
 
@@ -70,12 +71,17 @@ function savedTasks(chosen: Mode[]): Task[] {
   const storyOf = (name: string) => `${stories}/allowances/${name}.story`
   const entries = fs.readdirSync(path.join(repository, stories), { recursive: true, encoding: 'utf8' }).filter((name) => !path.basename(name).startsWith('.'))
   const files = entries.map((name) => `${stories}/${name}`).filter((file) => fs.statSync(path.join(repository, file)).isFile()).sort()
-  const limits = read('docs/guarantees.md').split('\n## ').find((section) => section.startsWith('Limits of the published client'))
+  const sections = read('docs/guarantees.md').split('\n## ')
+  function needRow(name: string, heading: string, cell: string): void {
+    const listed = sections.some((section) => section.startsWith(heading) && section.includes(`| ${cell} |`))
+    if (!listed) report.verdict(name, `docs/guarantees.md lacks the row "${cell}" under "${heading}"`)
+  }
   for (const [name, entry] of Object.entries(table)) {
     if (!files.includes(storyOf(name))) report.verdict(name, `this allowance needs the story ${storyOf(name)}`)
-    if ('limit' in entry && !limits?.includes(`| ${entry.limit} |`)) report.verdict(name, `docs/guarantees.md lacks the limit of the published client "${entry.limit}"`)
+    if ('limit' in entry) needRow(name, 'Limits of the published client', entry.limit)
+    if ('fault' in entry) needRow(name, 'Known faults', entry.fault)
   }
-  return files.filter((file) => chosen.includes(parse(file, read(file)).mode)).map((file) => fileTask(file, Object.keys(table).find((name) => storyOf(name) === file)))
+  return files.filter((file) => chosen.includes(parse(file, read(file)).mode)).map((file) => fileTask(file, (Object.keys(table) as Name[]).find((name) => storyOf(name) === file)))
 }
 
 /** A seed must give the same frames every time, and its text must give them too. Shrinking relies on both. */

@@ -29,7 +29,7 @@ export class Report {
 
   print(): void {
     const row = (first: string, ...rest: (string | number)[]) => console.log(`# ${first}`.padEnd(38) + rest.map((cell) => String(cell).padStart(10)).join(''))
-    for (const [kind, heading] of [['limit', 'limits of the published client'], ['fault', 'known faults of Weft']]) {
+    for (const [kind, heading] of [['limit', 'limits of the published client'], ['fault', 'known faults of Weft'], ['choice', 'choices of the server']]) {
       console.log()
       if (Object.values(table).some((entry) => kind in entry)) row(heading, 'uses', 'stories')
       else console.log(`# no ${heading}`)

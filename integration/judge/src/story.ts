@@ -1,4 +1,4 @@
-// A story is a list of moves in one room, with the pages, the backend and the oracles that they concern.
+// A story is one room, with the pages, the backend and the oracles that its moves concern.
 import type { Allowances } from './allowances'
 import { template } from './app'
 import { Backend } from './backend'
@@ -10,13 +10,10 @@ import type { Traits } from './browser/page'
 import { Failure, refute } from './failure'
 import { Follower } from './follower'
 import type { Mode } from './modes'
-import { Impossible, nothing } from './moves/move'
-import type { Line } from './moves/move'
 import { RoomOracle } from './oracle/room'
 import { leaks, screenFindings } from './oracle/screen'
 import type { Moment } from './oracle/timeline'
 import type { Site } from './site/site'
-import { formatLine } from './storyfile'
 import { describe, differences, idOf, viewOf } from './view'
 
 /** The time from one frame of a page to the next, in milliseconds. */
@@ -48,8 +45,6 @@ export class Story {
   readonly oracle: RoomOracle
   readonly follower = new Follower()
   readonly pages: Page[] = []
-  /** The moves so far. */
-  readonly lines: Line[] = []
   /** The named versions, each with its id. */
   readonly versions = new Map<string, { id: string; moment: Moment }>()
   /** The components that scripts have named in forged answers. */
@@ -60,7 +55,7 @@ export class Story {
   checkBarriers?: () => Promise<void>
 
   /** Whether there has been a move since the last check. */
-  #unchecked = false
+  unchecked = false
   /** The index of the moment at the last check. */
   #checked = 0
 
@@ -99,29 +94,6 @@ export class Story {
     this.network.clients.set(page.clientId, page)
     this.pages.push(page)
     return page
-  }
-
-  /** Plays a move. If the move is impossible now, it has no effect, and the result says why. */
-  async play(line: Line): Promise<Impossible | undefined> {
-    const waited = this.#unchecked
-    if (!waited) line = { ...line, after: undefined }
-    if (line.after === undefined) await this.check()
-    this.lines.push(line)
-    if (line.after !== undefined) await this.wait(line.after)
-    this.trace?.(formatLine(line))
-    this.oracle.timeline.line = line.number
-    this.backend.node = line.number % this.site.variants.length
-    try {
-      await line.move.play(this, line.args)
-      this.#unchecked = true
-    } catch (error) {
-      if (!(error instanceof Impossible)) throw error
-      this.trace?.(`#     not played: ${error.message}`)
-      this.lines.pop()
-      if (waited) this.lines.push({ ...line, move: nothing, args: [] })
-      this.#unchecked = waited
-      return error
-    }
   }
 
   #advance(milliseconds: number): void {
@@ -163,8 +135,8 @@ export class Story {
 
   /** Throws unless everybody who is connected comes to show the room. Without `again`, a move is checked only once. */
   async check(again = false): Promise<void> {
-    if (!this.#unchecked && !again) return
-    this.#unchecked = false
+    if (!this.unchecked && !again) return
+    this.unchecked = false
     for (let round = 0; !(await this.#judgePages()); round++) if (round > this.pages.length) throw new Failure('remedies work', 'a page stays wrong after its remedy')
     if (this.follower.following) await this.#judgeFollower()
   }

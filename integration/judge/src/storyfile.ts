@@ -3,6 +3,7 @@ import { modeNamed } from './modes'
 import type { Mode } from './modes'
 import * as backend from './moves/backend'
 import * as history from './moves/history'
+import * as moderation from './moves/moderation'
 import { nothing } from './moves/move'
 import type { Blank, Line, Move } from './moves/move'
 import * as outages from './moves/outages'
@@ -14,7 +15,7 @@ export interface Plot {
   lines: Line[]
 }
 
-export const moves: Move[] = [nothing, ...[pages, backend, history, scripts, outages].flatMap((group) => Object.values<Move>(group))]
+export const moves: Move[] = [nothing, ...[pages, backend, history, moderation, scripts, outages].flatMap((group) => Object.values<Move>(group))]
 
 interface Notation {
   pattern: string

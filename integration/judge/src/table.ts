@@ -1,32 +1,20 @@
 // The table of allowances: every wrong outcome that the judge accepts, and every situation that it avoids
 // because the outcome would be wrong.
 //
-// An entry is a limit of the published client, or a known fault of Weft. Each has a story in stories/allowances, which
-// must fail without the entry. An entry that tests no finding is used by name, in the move that it concerns.
+// An entry is a limit of the published client, a known fault of Weft, or a choice that the manual leaves to the server. A wrong
+// outcome that the browser module does not prevent is a fault. The text of a limit or a fault is the first cell of its row in
+// the manual. Each entry has a story in stories/allowances, which must fail without the entry. An entry that tests no finding
+// is used by name, in the move or the oracle that it concerns.
 import { blankBoard, boardKey } from './app'
-import type { Page } from './browser/page'
-import type { Mode } from './modes'
-import type { RoomFinding } from './oracle/room'
-import type { ScreenFinding } from './oracle/screen'
+import type { Findings } from './oracle/findings'
 import * as signs from './signs'
-
-/** The kinds of wrong outcome that an entry can cover. */
-export interface Findings {
-  room: RoomFinding
-  screen: ScreenFinding
-  /** A page has shown a cycle. */
-  cycle: { page: Page; mode: Mode }
-}
 
 export type Allowance = { [K in keyof Findings]?: (finding: Findings[K]) => unknown } & {
   /** How a wrong screen is put right, after which it is judged again. By default, the page starts afresh. */
   remedy?: 'none' | 'move the cursor'
-} & ({ /** The first cell of its row in docs/guarantees.md. */ limit: string } | { fault: string })
+} & ({ limit: string } | { fault: string } | { choice: string })
 
 export type Name = keyof typeof table
-
-/** The entries whose stories also go wrong if all pages run the browser module. No entry excuses the screen of such a page. */
-export const despiteModule: string[] = ['older-version-unchecked', 'forged-resync-after-crash', 'two-losses', 'removed-field-stays']
 
 export const table = {
   'dangling-link': {
@@ -45,7 +33,6 @@ export const table = {
     screen: signs.gotReplacementAsUpdate,
     remedy: 'move the cursor',
   },
-  'older-version-unchecked': { limit: 'a component of an older `_version` has a value outside its type' },
   'undo-forgets-deletion': { limit: 'a page undoes its edit of a component that someone has deleted since' },
   'undo-makes-cycle': { limit: 'a page undoes the move of a frame whose earlier parent is now inside that frame' },
   'undone-field-sent': {
@@ -60,10 +47,6 @@ export const table = {
   'singleton-stays': {
     limit: 'a page shows a singleton that the room lacks',
     screen: ({ key, field, room }) => key === boardKey && !(field in (room.snapshot.state[key] ?? {})),
-    room: ({ key, field, expected, unchanged, before, cause }) => {
-      if (key !== boardKey || (cause.kind !== 'resync' && cause.kind !== 'restore')) return false
-      return field === '_exists' ? !expected : expected === blankBoard[field] && (unchanged || !(field in (before.snapshot.state[key] ?? {})))
-    },
   },
   'singleton-unstored': {
     limit: "a page with persistence edits a singleton of a deleted room, and is reloaded before Weft's correction",
@@ -85,7 +68,6 @@ export const table = {
     room: signs.suppliedUncorrectedEdit,
   },
   'export-of-lost-edits': { limit: 'you import an export with edits that Redis lost right after the export' },
-  'forged-resync-after-crash': { limit: 'a client forges lost edits within ten minutes after a room has lost changes' },
   'deletion-unseen': {
     limit: 'a page receives a component and its deletion between two calls of `store.sync`, and the room then loses the deletion',
     screen: signs.cancelledDeletionLost,
@@ -103,16 +85,32 @@ export const table = {
     limit: 'an offline page undoes the deletion of a frame, puts the frame into its former child, and is reloaded',
     cycle: ({ page }) => [...page.cycles].every((key) => page.loadedCycles.includes(key)),
   },
+
+  'older-version-unchecked': { fault: 'a component of an older `_version` has a value outside its type' },
   'two-losses': {
-    limit: 'a room loses changes twice, and two pages resend the same component',
+    fault: 'a room loses changes twice, and two pages resend the same component',
     room: signs.suppliedAfterTwoLosses,
   },
   'removed-field-stays': {
-    limit: 'a restore removes a field from a component, and the room then loses changes',
+    fault: 'a restore removes a field from a component, and the room then loses changes',
     screen: signs.resentRemovedField,
     room: (finding) => {
       const { key, field, unchanged, before, returned } = finding
       return signs.lacks(returned?.held, key, field) || (returned && unchanged && signs.lostAField(before, key)) || signs.removedInEarlierAnswer(finding)
     },
   },
+  'singleton-returns': {
+    fault: 'a room loses a singleton or its deletion, and a restore or a new room lacks that singleton',
+    room: ({ key, field, expected, unchanged, before, cause }) => {
+      if (key !== boardKey || (cause.kind !== 'resync' && cause.kind !== 'restore')) return false
+      return field === '_exists' ? !expected : expected === blankBoard[field] && (unchanged || !(field in (before.snapshot.state[key] ?? {})))
+    },
+  },
+  'cleared-link-resent': { fault: 'two pages resend a parent that would form a cycle' },
+  'left-out-resent': { fault: 'an import leaves an entity out of a full room, and a page resends that entity' },
+  'dropped-component-resent': { limit: 'a page resends a deletion that was only a correction' },
+
+  'value-repaired': { choice: "the repair of a wrong value, and how much of a reckless program's patch is stored" },
+  'cycle-broken': { choice: 'the link that is cleared in a cycle' },
+  'entity-left-out': { choice: 'the entities that are left out of a full room' },
 } satisfies Record<string, Allowance>

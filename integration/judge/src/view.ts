@@ -2,12 +2,9 @@
 import { migrateComponentData } from '@woven-ecs/canvas-store'
 import { boardKey, components, schema } from './app'
 import type { Def } from './app'
+import type { Fields, Patch, View } from './patch'
 
-export type Fields = Record<string, unknown>
-/** Fields by key, with _exists and _version: a patch, or the state of a document. */
-export type Patch = Record<string, Fields>
-/** The components that a person sees: migrated, and without _exists and _version. A link is the id of its entity. */
-export type View = Record<string, Fields>
+export type { Fields, Patch, View }
 
 export const json = JSON.stringify
 export const idOf = (key: string): string => key.slice(0, key.indexOf('/'))

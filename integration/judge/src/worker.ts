@@ -5,6 +5,7 @@ import { modeNamed } from './modes'
 import type { Mode } from './modes'
 import { wouldBeCycle } from './moves/move'
 import type { Line } from './moves/move'
+import { Player } from './player'
 import { shrink } from './shrink'
 import { ProcessSite } from './site/processes'
 import { SimulatedSite } from './site/simulated'
@@ -37,6 +38,7 @@ export interface Result {
 
 interface Played {
   story: Story
+  lines: Line[]
   trace: string[]
   failure?: Failure
 }
@@ -45,22 +47,23 @@ const unplayable = 'the story can be played'
 /** Real processes are slow, so their stories are shrunk for this many milliseconds at most. */
 const shrinkRealFor = 180_000
 
-async function play(mode: Mode, { lifted = [], traced, module }: Omit<Job, 'source'>, moves: (story: Story) => Promise<void>): Promise<Played> {
+async function play(mode: Mode, { lifted = [], traced, module }: Omit<Job, 'source'>, moves: (player: Player) => Promise<void>): Promise<Played> {
   if (module) mode = { ...mode, module: 'all' }
   const site = mode.site === 'simulated' ? new SimulatedSite(mode) : new ProcessSite(mode, process.env.WEFT_BIN!)
   const [trace, close] = [[`mode ${mode.name}`], () => site.close()]
   const note = traced ? (line: string) => void trace.push(line) : undefined
   const story = new Story(site, new Allowances(lifted, note), note)
+  const player = new Player(story)
   process.on('exit', close)
   try {
     await story.begin()
-    await moves(story)
+    await moves(player)
     await story.check()
     await story.showTabs()
-    return { story, trace }
+    return { story, lines: player.lines, trace }
   } catch (error) {
     const log = site instanceof ProcessSite ? `\nThe site's log ends:\n${site.log}` : ''
-    return { story, trace, failure: error instanceof Failure ? error : new Failure((error as Error).message.slice(0, 30), `${(error as Error).stack}${log}`) }
+    return { story, lines: player.lines, trace, failure: error instanceof Failure ? error : new Failure((error as Error).message.slice(0, 30), `${(error as Error).stack}${log}`) }
   } finally {
     process.off('exit', close)
     close()
@@ -68,14 +71,15 @@ async function play(mode: Mode, { lifted = [], traced, module }: Omit<Job, 'sour
 }
 
 /** Plays lines for the shrinker, which leaves out the moves that have become impossible. */
-const loosely = (lines: Line[]) => async (story: Story) => {
-  for (const line of lines) await story.play(line)
+const loosely = (lines: Line[]) => async (player: Player) => {
+  for (const line of lines) await player.play(line)
 }
 
 /** Plays a saved story, all of whose moves must be possible. Only an allowance's own story may end at the move that it avoids. */
-const strictly = (file: string, lines: Line[]) => async (story: Story) => {
+const strictly = (file: string, lines: Line[]) => async (player: Player) => {
+  const { story } = player
   for (const line of lines) {
-    const impossible = await story.play(line)
+    const impossible = await player.play(line)
     if (impossible && file.endsWith(`allowances/${story.allowances.avoided}.story`)) return
     // The module keeps the link that the published client has lost, so its user sees the cycle and cannot make it.
     if (impossible?.message === wouldBeCycle && story.mode.module === 'all' && file.endsWith('allowances/cycle-in-stored-copy.story')) return
@@ -87,9 +91,9 @@ async function shrunk(first: Played, job: Job): Promise<Played> {
   const { mode } = first.story
   const deadline = mode.site === 'simulated' ? Infinity : Date.now() + shrinkRealFor
   let shortest = first
-  await shrink(first.story.lines, async (lines) => {
+  await shrink(first.lines, async (lines) => {
     const played = Date.now() < deadline ? await play(mode, job, loosely(lines)) : undefined
-    return played && played.failure?.law === first.failure!.law ? (shortest = played).story.lines : undefined
+    return played && played.failure?.law === first.failure!.law ? (shortest = played).lines : undefined
   })
   return shortest
 }
@@ -97,14 +101,14 @@ async function shrunk(first: Played, job: Job): Promise<Played> {
 async function work(job: Job): Promise<Result> {
   const { source } = job
   const plot = 'text' in source ? { ...source, ...parse(source.file, source.text) } : { mode: modeNamed(source.mode), seed: source.seed }
-  const first = await play(plot.mode, job, 'lines' in plot ? strictly(plot.file, plot.lines) : (story) => improvise(story, plot.seed))
-  const { story, trace, failure } = first.failure && job.shrink ? await shrunk(first, job) : first
+  const first = await play(plot.mode, job, 'lines' in plot ? strictly(plot.file, plot.lines) : (player) => improvise(player, plot.seed))
+  const { story, lines, trace, failure } = first.failure && job.shrink ? await shrunk(first, job) : first
   return {
-    moves: first.story.lines.length,
+    moves: first.lines.length,
     used: first.story.allowances.used,
     failure: failure && { law: failure.law, message: failure.message, unplayable: failure.law === unplayable },
-    plain: format(story),
-    text: job.traced ? trace.join('\n') : failure && failure.law !== unplayable ? format(story) : undefined,
+    plain: format({ mode: story.mode, lines }),
+    text: job.traced ? trace.join('\n') : failure && failure.law !== unplayable ? format({ mode: story.mode, lines }) : undefined,
   }
 }
 

@@ -40,7 +40,7 @@ type Record struct {
 	Erased int64 `json:"erased,omitempty"`
 	// Cured is the timestamp of the latest repair. A client that was last here before it gets the whole document.
 	Cured int64 `json:"cured,omitempty"`
-	// Doubted has the ends of the recent gaps that are unverified: the room has no proof that it lost anything in them.
+	// Doubted has the ends of the recent gaps that releases 0.4 and 0.5 must not trust. Later releases trust no gap.
 	// A negative first entry is where a gap ended before a restricted client's claim last extended it.
 	Doubted []int64 `json:"doubted,omitempty"`
 }
@@ -75,6 +75,8 @@ type Fill struct {
 	// and changed back, so an answer that saw less must leave them alone. All stands for too many.
 	Same []uint32 `json:"same,omitempty"`
 	All  bool     `json:"all,omitempty"`
+	// Vouched takes the place of Same if the client's role forbids something. It holds digests of the fields that the role may change.
+	Vouched []string `json:"vouched,omitempty"`
 	// Except holds hashes of the fields and components whose lost state the room has not got from this answer. All does
 	// not cover them.
 	Except []uint32 `json:"except,omitempty"`
@@ -90,6 +92,8 @@ type Added struct {
 	From int   `json:"from"`
 	To   int   `json:"to"`
 	Time int64 `json:"time"` // a [Clock]
+	// Provisional means that they came from a role that may not change other people's entities. So their authors' values win.
+	Provisional bool `json:"provisional,omitempty"`
 }
 
 // Info describes a room.

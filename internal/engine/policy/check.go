@@ -9,6 +9,7 @@
 //	follows.go      how far a role may change another person's arrow
 //	roles.go        which entries of a write a role loses
 //	holds.go        on which entities a role may have presence
+//	witness.go      which values a role may confirm in a resync
 //	entities.go     the limit on the number of entities
 //	trees.go        cycles of parents
 //	repair.go       the same checks for a stored document
@@ -64,7 +65,7 @@ type Write struct {
 	Kind               Kind
 	Document, Presence *protocol.List
 
-	Role    *rules.Role // nil for a backend, for a role that forbids nothing, and for trusted lost state
+	Role    *rules.Role // nil for a backend, and for a role that forbids nothing
 	Subject string      // the writer, who owns the entities of which it is the author
 	// Claimed has the authors of entities that the document has lost.
 	Claimed document.Authors

@@ -50,8 +50,10 @@ func (a *permissions) beyondMoving(p *protocol.ComponentPatch, c *document.Compo
 	return fields
 }
 
+// buffer stands for a long list or a delta's result, which would be costly to build.
+const buffer = "[]"
+
 func (a *permissions) onlyMoves(key []byte, f protocol.Field, was value.Value) bool {
-	const buffer = "[]" // stands for a long list or a delta's result, which would be costly to build
 	before := was.Raw()
 	if before == "" && !was.IsZero() {
 		before = buffer

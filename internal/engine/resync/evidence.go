@@ -1,6 +1,8 @@
 package resync
 
 import (
+	"crypto/sha256"
+	"encoding/base64"
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/meta"
@@ -20,28 +22,46 @@ const (
 // evidence collects what an answer proves besides its lost values. If the client has the room's value, that value may have
 // changed and changed back, so an answer that saw less must leave it alone.
 type evidence struct {
-	rank    *ranking
-	own     ownEdits
-	literal bool                      // see [Sender.Literal]
-	refused protocol.ComponentPatches // see [Sender.Refused]
+	rank *ranking
+	own  ownEdits
+	from Sender
 
-	same  []uint32   // the fields in which the answer agrees with the room
-	again []uint32   // see rewritten.go
-	isNew bool       // no earlier answer covers some of those fields, as when that answer was refused
-	added meta.Added // without its end
+	same    []uint32   // the fields in which the answer agrees with the room
+	vouched []string   // the same for a restricted client; see [meta.Fill.Vouched]
+	again   []uint32   // see rewritten.go
+	isNew   bool       // no earlier answer covers some of those fields, as when that answer was refused
+	added   meta.Added // without its end
 }
 
 // agree notes that the answer has the value that the room wrote at timestamp.
 func (e *evidence) agree(key, field []byte, timestamp int64) {
-	if !e.literal && e.own.has(key, field) { // an edit says nothing about the lost state
+	if !e.from.Literal && e.own.has(key, field) { // an edit says nothing about the lost state
+		return
+	}
+	if e.from.MayConfirm != nil {
+		e.vouch(key, field, timestamp)
 		return
 	}
 	if len(e.same) <= maxSame {
 		e.same = append(e.same, uint32(patch.Hash(key, field)))
 	}
-	if !e.literal && !e.isNew {
+	if !e.from.Literal && !e.isNew {
 		e.isNew = !e.rank.isSettled(key, field, timestamp)
 	}
+}
+
+// vouch is agree for a restricted client. Its word keeps other clients' values out only where it could overwrite them anyway.
+func (e *evidence) vouch(key, field []byte, timestamp int64) {
+	if len(e.vouched) < maxSame && e.from.MayConfirm(key, field) && !e.rank.isSettled(key, field, timestamp) {
+		e.vouched = append(e.vouched, digest(key, field))
+		e.isNew = true
+	}
+}
+
+// digest names a field. Unlike with [patch.Hash], a client cannot make up a field of its own that stands for another's.
+func digest(key, field []byte) string {
+	sum := sha256.Sum256(slices.Concat(key, field))
+	return base64.RawStdEncoding.EncodeToString(sum[:9])
 }
 
 // matters reports whether an answer that has written nothing is worth its place in the record.
@@ -56,7 +76,7 @@ func (e *evidence) record(lost protocol.ComponentPatches, wrote bool) {
 	}
 	d := e.rank.doc
 	except := e.unsupplied(lost)
-	fill := meta.Fill{Saw: e.rank.saw, Same: bounded(e.same), Except: bounded(except), Again: e.again}
+	fill := meta.Fill{Saw: e.rank.saw, Same: bounded(e.same), Except: bounded(except), Again: e.again, Vouched: e.vouched}
 	if len(e.same) > maxSame && len(except) <= maxSame {
 		fill.Same = nil
 		fill.All = true
@@ -64,7 +84,7 @@ func (e *evidence) record(lost protocol.ComponentPatches, wrote bool) {
 	if wrote {
 		fill.At = d.Timestamp()
 	}
-	if wrote && !e.literal && d.Len() > e.added.From {
+	if wrote && !e.from.Literal && d.Len() > e.added.From {
 		fill.Added = e.added
 		fill.Added.To = d.Len()
 	}
@@ -78,13 +98,13 @@ func bounded(hashes []uint32) []uint32 { return hashes[:min(len(hashes), maxSame
 // unsupplied returns hashes of the fields and components whose lost state another client may yet supply: the room has
 // refused this client's values, or the client has overwritten them. lost must have been committed.
 func (e *evidence) unsupplied(lost protocol.ComponentPatches) (hashes []uint32) {
-	if e.literal {
+	if e.from.Literal {
 		return nil
 	}
 	for hash := range e.own {
 		hashes = append(hashes, uint32(hash))
 	}
-	for _, p := range e.refused {
+	for _, p := range e.from.Refused {
 		for _, f := range p.Fields {
 			if string(f.Name) != string(rules.OnlyFields.Name) {
 				hashes = append(hashes, uint32(patch.Hash(p.Key, f.Name)))
@@ -109,5 +129,5 @@ func (e *evidence) unsupplied(lost protocol.ComponentPatches) (hashes []uint32) 
 
 // ImportedFills returns the answers that an export records, within the bounds of a room's record.
 func ImportedFills(fills []meta.Fill) []meta.Fill {
-	return slices.DeleteFunc(slices.Clone(fills[max(0, len(fills)-maxFills):]), func(f meta.Fill) bool { return max(len(f.Same), len(f.Except), len(f.Again)) > maxSame })
+	return slices.DeleteFunc(slices.Clone(fills[max(0, len(fills)-maxFills):]), func(f meta.Fill) bool { return max(len(f.Same), len(f.Except), len(f.Again), len(f.Vouched)) > maxSame })
 }

@@ -18,7 +18,7 @@ import (
 // The room commits Lost, calls [Merge.Record], commits Kept and Edits, and sends the client [Merge.Corrections].
 type Merge struct {
 	Lost  protocol.ComponentPatches // the state that the room had lost
-	Kept  protocol.ComponentPatches // later edits by others that Lost repeats, if the client's role could keep them out of Edits
+	Kept  protocol.ComponentPatches // in edition 4, the later edits by others that a trusted Lost repeats
 	Edits protocol.ComponentPatches // the client's own edits of that state; see [Pending.Own]
 
 	doc        *document.Document
@@ -32,10 +32,16 @@ type Merge struct {
 
 // Sender describes the client that has sent an answer.
 type Sender struct {
-	Subject    string
-	Now        int64 // when the answer arrived
-	Restricted bool  // its role forbids something
-	Trusted    bool  // see [Pending.Trusted]
+	Now int64 // when the answer arrived
+	// MayConfirm reports whether the client's role could change a field of a component or a tombstone that the room has.
+	// It is nil if the role forbids nothing.
+	MayConfirm func(key, field []byte) bool
+	// OnlyCreates means that the role may not change other people's entities, although it may create those that the room lacks.
+	OnlyCreates bool
+	// Reclaimed has the entities that other answers have brought back, and of which the client becomes the author; see [Claimed].
+	Reclaimed document.Authors
+	// Earlier is nil, except in the editions that trust some answers.
+	Earlier *Earlier
 	// Refused names the fields that the client's node has left out of the answer, because their values break the rules.
 	Refused protocol.ComponentPatches
 	// Literal takes the answer for a state that the room has had, although a client mixes its refused edits into that state.
@@ -47,7 +53,7 @@ type Sender struct {
 func MergeAnswer(d *document.Document, r *Pending, answer *protocol.List, from Sender) *Merge {
 	m := newMerge(d, r, from)
 	if !from.Literal {
-		m.evidence.again = m.evidence.rewritten(answer, from)
+		m.evidence.again = m.evidence.rewritten(answer)
 	}
 	for _, p := range patch.Entries(answer) {
 		m.add(p)
@@ -75,8 +81,8 @@ func (m *Merge) OmitEdits() {
 func (m *Merge) Record(wrote bool) { m.evidence.record(m.Lost, wrote) }
 
 func newMerge(d *document.Document, r *Pending, from Sender) *Merge {
-	m := &Merge{doc: d, from: from, asked: r.Asked, own: r.ownEdits(), rank: newRanking(d, r.Saw)}
-	m.evidence = evidence{rank: m.rank, own: m.own, literal: from.Literal, refused: from.Refused, added: meta.Added{From: d.Len(), Time: from.Now}}
+	m := &Merge{doc: d, from: from, asked: r.Asked, own: r.ownEdits(), rank: newRanking(d, r.Saw, from)}
+	m.evidence = evidence{rank: m.rank, own: m.own, from: from, added: meta.Added{From: d.Len(), Time: from.Now, Provisional: from.OnlyCreates}}
 	return m
 }
 
@@ -175,7 +181,7 @@ func (m *Merge) completeSingleton(c *document.Component, p *protocol.ComponentPa
 	edits := c.AsFields()[1:]
 	p.Fields = slices.DeleteFunc(p.Fields, func(field protocol.Field) bool { return !m.doc.Value(c, field.Name).IsZero() })
 	m.Lost = append(m.Lost, protocol.ComponentPatch{Key: p.Key, Exists: protocol.Creates, Fields: slices.Concat(p.Fields, edits)})
-	if m.from.Restricted && m.from.Trusted && !m.from.Literal {
+	if m.from.Earlier.exempts() && !m.from.Literal {
 		m.Kept, edits = patch.AppendUpdate(m.Kept, p.Key, edits), nil
 	}
 	if !m.from.Literal {

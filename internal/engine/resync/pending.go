@@ -6,7 +6,7 @@
 // the whole document, and it may come days later. So the room merges the answer, and takes only values that are
 // newer than its own.
 //
-//	trust.go     Reconnect: whether a client has seen lost changes, and whether its answer may bypass its role
+//	reconnect.go whether a client has seen lost changes
 //	pending.go   what the room remembers while it waits for an answer
 //	ranking.go   whose value is later, the room's or the client's
 //	merge.go     which components of an answer the room takes
@@ -16,9 +16,10 @@
 //	rewritten.go which values of an answer are later work, although the room has the same values
 //	authors.go   which entities get their lost author back
 //	archived.go  the same merge, for a lost state that the archive supplies
+//	earlier.go   the trust in some answers, which only earlier editions have
 //
 // The package changes only a document's gaps and record. It returns patches, which the room checks and commits
-// like any other write.
+// like any other write, under the client's role.
 package resync
 
 import (
@@ -100,10 +101,4 @@ func (r *Pending) WithForbidden(p *protocol.ComponentPatch) *Pending {
 		own = append(own, patch.Hash(p.Key, f.Name))
 	}
 	return &Pending{r.Saw, own[:min(len(own), maxOwn)], r.Asked}
-}
-
-// Trusted reports whether the lost state in the answer is exempt from the client's role. It is not if the room
-// has lost count of the client's own edits.
-func (r *Pending) Trusted(d *document.Document, now int64) bool {
-	return len(r.Own) < maxOwn && inTrustedGap(d, float64(r.Saw), now)
 }

@@ -15,31 +15,41 @@ type ranking struct {
 	since int64           // the client agrees with the room up to here
 	sawOf map[int64]int64 // for the timestamp of each earlier merge, the timestamp that its client had seen
 
+	reclaimed   document.Authors // see [Sender.Reclaimed]
+	provisional map[int64]bool   // the timestamps of the merges that do not count for those entities
+
 	superseded bool // the room has been restored or deleted since the client saw it
 	erased     bool // the room has been erased since, so it takes nothing at all
 
 	// These describe the earlier answers that saw at least as much.
 	outranked bool            // there is such an answer about the same gap
 	confirmed map[uint32]bool // the fields in which they agreed with the room; true if the answer saw more
+	vouched   map[string]bool // the same for [meta.Fill.Vouched]
 	allBut    [][]uint32      // the [meta.Fill.Except] of each answer that saw more, and agreed in too many fields to list
 	peers     [][]uint32      // the same for the answers that saw just as much
 	hidden    map[uint32]bool // the [meta.Fill.Except] of all answers that saw more
 }
 
-func newRanking(d *document.Document, saw int64) *ranking {
+func newRanking(d *document.Document, saw int64, from Sender) *ranking {
 	agreed, _ := d.Gaps.Agreed(float64(saw))
 	record := d.Record()
 	r := &ranking{
-		doc:        d,
-		saw:        saw,
-		since:      min(int64(agreed), saw-1),
-		sawOf:      map[int64]int64{},
-		superseded: saw < record.Superseded,
-		erased:     saw < record.Erased,
-		confirmed:  map[uint32]bool{},
-		hidden:     map[uint32]bool{},
+		doc:         d,
+		saw:         saw,
+		since:       min(int64(agreed), saw-1),
+		sawOf:       map[int64]int64{},
+		superseded:  saw < record.Superseded,
+		erased:      saw < record.Erased,
+		confirmed:   map[uint32]bool{},
+		reclaimed:   from.Reclaimed,
+		provisional: map[int64]bool{},
+		vouched:     map[string]bool{},
+		hidden:      map[uint32]bool{},
 	}
 	for _, earlier := range record.Fills {
+		if from.Earlier != nil { // a node of an earlier release does not read this list
+			earlier.Vouched = nil
+		}
 		theirs, _ := d.Gaps.Agreed(float64(earlier.Saw))
 		r.add(earlier, theirs == agreed)
 	}
@@ -51,6 +61,7 @@ func (r *ranking) add(earlier meta.Fill, sameGap bool) {
 	sawMore := earlier.Saw > r.saw
 	if earlier.At != 0 {
 		r.sawOf[earlier.At] = earlier.Saw
+		r.provisional[earlier.At] = earlier.Added.Provisional
 	}
 	include(r.confirmed, earlier.Again, sawMore)
 	include(r.hidden, earlier.Except, sawMore)
@@ -59,6 +70,7 @@ func (r *ranking) add(earlier meta.Fill, sameGap bool) {
 	}
 	r.outranked = true
 	include(r.confirmed, earlier.Same, sawMore)
+	include(r.vouched, earlier.Vouched, sawMore)
 	if earlier.All && sawMore {
 		r.allBut = append(r.allBut, earlier.Except)
 	} else if earlier.All {
@@ -92,7 +104,8 @@ func (r *ranking) recency(timestamp int64) int64 {
 
 // roomWins reports whether a field that the room wrote at timestamp wins against the answer.
 func (r *ranking) roomWins(key, field []byte, timestamp int64) bool {
-	return r.superseded || r.recency(timestamp) >= r.saw || r.isConfirmed(key, field)
+	yields := r.provisional[timestamp] && r.reclaimed[patch.GroupOf(string(key))] != document.NoAuthor
+	return r.superseded || r.recency(timestamp) >= r.saw && !yields || r.isConfirmed(key, field)
 }
 
 // roomWinsAny reports whether any field of a component wins against the answer.
@@ -119,6 +132,9 @@ func (r *ranking) mayReplace(c *document.Component, key []byte) bool {
 
 // isConfirmed reports whether an answer that saw more has agreed with the room in a field.
 func (r *ranking) isConfirmed(key, field []byte) bool {
+	if len(r.vouched) > 0 && r.vouched[digest(key, field)] {
+		return true
+	}
 	return r.confirmed[uint32(patch.Hash(key, field))] || r.confirmed[uint32(patch.Hash(key, nil))] || anyCovers(r.allBut, key, field)
 }
 
@@ -137,5 +153,8 @@ func anyCovers(answers [][]uint32, key, field []byte) bool {
 // isSettled reports whether it would tell the room nothing new that the answer agrees in a field, which the room wrote at timestamp.
 func (r *ranking) isSettled(key, field []byte, timestamp int64) bool {
 	_, listed := r.confirmed[uint32(patch.Hash(key, field))]
+	if !listed && len(r.vouched) > 0 {
+		_, listed = r.vouched[digest(key, field)]
+	}
 	return listed || anyCovers(r.peers, key, field) || r.roomWins(key, field, timestamp)
 }

@@ -39,20 +39,6 @@ func TestAnswerDoesNotRepeatTheEditThatCreatedASingleton(t *testing.T) {
 	}
 }
 
-func TestGapIsTrustedOnlyWithEvidenceAndForATime(t *testing.T) {
-	d, pending := commit(t, document.New(), `{"a":{"_exists":true}}`), &Pending{Saw: 5}
-	for _, claim := range []Claim{{}, {Writer: true, Restricted: true}, {Writer: true}} {
-		claim.Timestamp, claim.Strict = 5, true
-		agreed, lost := Reconnect(d, claim, now)
-		if trusted := pending.Trusted(d, now); agreed != 1 || !lost || trusted != (claim.Writer && !claim.Restricted) {
-			t.Errorf("after %+v: agreed up to %v, lost %v, trusted %v", claim, agreed, lost, trusted)
-		}
-	}
-	if pending.Trusted(d, now+TrustFor) {
-		t.Error("the trust does not end")
-	}
-}
-
 // Ada saw more than Bob, and agrees with the room in more fields than a record can list. The room refuses the rest of her answer.
 func TestLargeAnswerKeepsOutOnlyTheFieldsThatItHasSupplied(t *testing.T) {
 	fields := func(n, value int) (text string) {
@@ -67,7 +53,7 @@ func TestLargeAnswerKeepsOutOnlyTheFieldsThatItHasSupplied(t *testing.T) {
 		d.AddGap(now)
 		ada := (&Pending{Saw: 9}).WithForbidden(&enginetest.Patches(t, `{"edited":{"x":7}}`).Patches[0][0])
 		answer := `{` + board + `,"moved":{` + fields(refused, 1) + `},"gone":{"_exists":false},"edited":{"x":7}}`
-		MergeAnswer(d, ada, enginetest.Patches(t, answer), Sender{Restricted: true}).Record(false)
+		MergeAnswer(d, ada, enginetest.Patches(t, answer), Sender{}).Record(false)
 
 		const lost = `"moved":{"f0":1},"gone":{"_exists":false},"edited":{"x":1}`
 		bob := MergeAnswer(d, &Pending{Saw: 5}, enginetest.Patches(t, `{"same":{"f0":1},`+lost+`}`), Sender{})
@@ -86,7 +72,7 @@ func TestSecondLargeAnswerIsRecordedOnlyIfItConfirmsMore(t *testing.T) {
 	d.AddGap(now)
 	sue, tess := (&Pending{Saw: 9}).WithForbidden(&enginetest.Patches(t, `{"k":{"x":7}}`).Patches[0][0]), &Pending{Saw: 9}
 	for range 2 {
-		MergeAnswer(d, sue, enginetest.Patches(t, answer(7)), Sender{Restricted: true}).Record(false)
+		MergeAnswer(d, sue, enginetest.Patches(t, answer(7)), Sender{}).Record(false)
 		MergeAnswer(d, tess, enginetest.Patches(t, answer(0)), Sender{}).Record(false)
 	}
 	if n := len(d.Record().Fills); n != 2 {

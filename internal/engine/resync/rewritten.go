@@ -1,7 +1,6 @@
 package resync
 
 import (
-	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -14,15 +13,15 @@ import (
 const maxScanned = 1 << 16
 
 // rewritten returns hashes of the fields and whole components that were written again with the room's value. A restricted
-// client counts only for its own entities, because the correction of a refused edit looks the same.
-func (e *evidence) rewritten(answer *protocol.List, from Sender) (hashes []uint32) {
-	if earlierLoss := len(e.rank.doc.Gaps) > 0 && e.rank.doc.Gaps[0].After < e.rank.since; !earlierLoss || from.Restricted && !from.Trusted {
+// client proves none, because the correction of a refused edit looks the same.
+func (e *evidence) rewritten(answer *protocol.List) (hashes []uint32) {
+	if earlierLoss := len(e.rank.doc.Gaps) > 0 && e.rank.doc.Gaps[0].After < e.rank.since; !earlierLoss || e.from.MayConfirm != nil {
 		return nil
 	}
-	upto, author := e.latestUnnamed(answer), document.AuthorNamed(from.Subject)
+	upto := e.latestUnnamed(answer)
 	for _, p := range patch.Entries(answer) {
 		c := e.rank.doc.Get(p.Key)
-		if c == nil || from.Restricted && (author == document.NoAuthor || c.Author() != author) {
+		if c == nil || !e.from.Earlier.provesRewrite(c) {
 			continue
 		}
 		fields := p.Fields

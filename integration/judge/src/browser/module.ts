@@ -94,7 +94,7 @@ export class ModulePage extends Page {
   }
 
   override sent({ type }: Frame): void {
-    if (type === 'reconnect' || type === 'auth-refresh') this.role = this.traits.role ?? defaultRole
+    if (type === 'reconnect' || type === 'auth-refresh') this.ownRole = this.traits.role ?? defaultRole
   }
 
   override received(frame: Frame): void {

@@ -24,6 +24,8 @@ export interface Client {
   readonly role: string
   /** Whether it may write any value. */
   readonly reckless?: boolean
+  /** Whether its user is banned from the room. */
+  readonly banned?: boolean
   sent?(frame: Frame): void
   /** Called before the client handles the frame. */
   received?(frame: Frame): void
@@ -52,6 +54,8 @@ class Queue<T> {
 
 export class Network {
   readonly clients = new Map<string, Client>()
+  /** The clients that a ban has closed. */
+  readonly expelled = new Set<Client>()
   readonly toServer = new Queue<Promise<void>>()
   readonly toClients = new Queue<void>()
 
@@ -88,7 +92,7 @@ export class Network {
   }
 }
 
-/** The close codes that blame a client. No client of a story deserves them. */
+/** The close codes that blame a client. Only a banned client deserves one of them. */
 const blaming = [1002, 1003, 1007, 1008, 1009]
 
 function parse(text: string): Frame {
@@ -168,7 +172,8 @@ export class Socket {
   }
 
   #ended(code: number, reason: string): void {
-    if (blaming.includes(code)) throw new Failure('sockets stay open', `${this.#client.name} is closed with ${code}: ${reason}`)
+    if (this.#client.banned && code === 1008) this.#network.expelled.add(this.#client)
+    else if (blaming.includes(code)) throw new Failure('sockets stay open', `${this.#client.name} is closed with ${code}: ${reason}`)
     this.close(code)
   }
 }

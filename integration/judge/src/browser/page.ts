@@ -1,6 +1,7 @@
 // A page: the whole published client, a CanvasStore on an ECS world. The judge reads its private state, and never writes it.
 import { CanvasStore } from '@woven-ecs/canvas-store'
 import { Board, Cursor, boardKey, components, defaultRole, laxComponents } from '../app'
+import type { Grant } from '../backend'
 import { Failure } from '../failure'
 import { token } from '../site/site'
 import type { Frame } from '../site/site'
@@ -59,7 +60,11 @@ export const isAnswer = ({ messageId }: Frame): boolean => messageId?.includes('
 
 export class Page implements Client {
   route: Route = { node: 0, delay: 0, spacing: 0 }
-  role = defaultRole
+  /** The role that its session has without a grant. */
+  ownRole = defaultRole
+  /** The measures about its user. */
+  grant?: Grant
+  banned = false
   /** Whether the page is meant to be connected. If its socket closes meanwhile, the client reconnects by itself. */
   online = false
   /** Whether the page is in a hidden tab: its socket works, but it runs no frames, and so sends no edits. */
@@ -110,7 +115,11 @@ export class Page implements Client {
   }
 
   get writes(): boolean {
-    return !this.traits.readOnly
+    return !this.traits.readOnly && this.grant?.permissions !== 'readonly'
+  }
+
+  get role(): string {
+    return this.grant?.role ?? this.ownRole
   }
 
   get view(): View {
@@ -118,7 +127,7 @@ export class Page implements Client {
   }
 
   protected get token(): string {
-    return token(this.room, this.writes, this.name, this.traits.role)
+    return token(this.room, !this.traits.readOnly, this.name, this.traits.role)
   }
 
   protected get insides(): Insides {
@@ -252,7 +261,7 @@ export class Page implements Client {
   sent(frame: Frame): void {
     this.log.push({ ...frame, sent: true, silence: clock.now - this.#sentAt, unsent: this.unsent })
     this.#sentAt = clock.now
-    if (frame.type !== 'patch') this.role = this.traits.role ?? defaultRole
+    if (frame.type !== 'patch') this.ownRole = this.traits.role ?? defaultRole
     if (frame.type === 'reconnect') [this.returnedEarlierWith, this.returnedWith, this.#returnedAt] = [this.returnedWith, frame.documentPatches?.[0] ?? {}, clock.now]
     if (frame.type === 'reconnect') this.#uncorrected = this.returnedWith
     if (frame.type === 'patch' && !isAnswer(frame)) this.returnedWith = {}

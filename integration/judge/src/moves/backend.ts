@@ -1,11 +1,11 @@
 // The moves of the backend that need no archive.
 import { boardKey, template } from '../app'
 import type { Snapshot } from '../backend'
-import { Failure, refute } from '../failure'
+import { Failure, need, refute } from '../failure'
 import type { Story } from '../story'
 import { describe, differences, equal, isKnown, json, kindOf, valueIn, viewOf } from '../view'
 import type { Patch } from '../view'
-import { move, need, needRole } from './move'
+import { move, needRole } from './move'
 import { recreate, undoing } from './undoing'
 
 const fromTemplate: Snapshot = { timestamp: 1, state: template }
@@ -143,8 +143,10 @@ export const recreateFromCopy = move('the backend copies the room, deletes it an
 export const setRole = move('the backend makes the session of {page} a {word}', async (story, page, role) => {
   needRole(story, role)
   need(page.online && !page.hidden, `${page.name} has no session with a role`)
+  need(!page.grant, `${page.name} has a grant`)
   await story.backend.setRole(page.clientId, role)
-  page.role = role
+  page.ownRole = role
+  story.oracle.marks.note(page)
 })
 
 export const follow = move('a follower opens the change stream', ({ follower, backend }) => {

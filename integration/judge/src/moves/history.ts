@@ -2,12 +2,12 @@
 import { boardKey } from '../app'
 import { backendClient } from '../backend'
 import type { When } from '../backend'
-import { Failure } from '../failure'
+import { Failure, need } from '../failure'
 import { Revert } from '../oracle/revert'
 import type { Moment } from '../oracle/timeline'
 import type { Story } from '../story'
 import { describe, differences, equal, filtered, json, viewOf } from '../view'
-import { move, need } from './move'
+import { move } from './move'
 import { recreate, undoing } from './undoing'
 
 /** Names a moment for the API: by a version's name or id if it has one, or else by its timestamp. */

@@ -1,6 +1,7 @@
 // A move is one line of a story. It makes no random choice, so its sentence says all that happens.
 import { roles } from '../app'
 import type { Page } from '../browser/page'
+import { need } from '../failure'
 import type { Moment } from '../oracle/timeline'
 import type { Story } from '../story'
 import type { Fields, Patch } from '../view'
@@ -34,13 +35,6 @@ export interface Line {
   args: unknown[]
   /** The milliseconds since the previous move. Without it, the previous move has come to rest and has been checked. */
   after?: number
-}
-
-/** Thrown by a move that cannot be played now, before it has any effect. */
-export class Impossible extends Error {}
-
-export function need(condition: unknown, otherwise: string): asserts condition {
-  if (!condition) throw new Impossible(otherwise)
 }
 
 /** A stranger has a role that the rules lack. */

@@ -1,11 +1,12 @@
 // The moves that stop, kill and restore the site.
 import fs from 'node:fs'
 import path from 'node:path'
+import { need } from '../failure'
 import { ProcessSite } from '../site/processes'
 import type { Story } from '../story'
 import { equal, viewOf } from '../view'
 import { shutOut } from './barriers'
-import { move, need } from './move'
+import { move } from './move'
 
 function clusterOf({ site, mode }: Story, withArchive = false): ProcessSite {
   need(site instanceof ProcessSite && mode.site === 'cluster' && (mode.archive || !withArchive), `that needs a cluster${withArchive ? ' with an archive' : ''}`)
@@ -72,7 +73,11 @@ export const crashAndClockStep = move('every process is killed, and finds its fi
   return interrupt(story, fault, () => findLoss(story))
 })
 
+/** The model does not take bans and grants back in time. */
+const needNoMeasures = ({ pages }: Story) => need(!pages.some((page) => page.banned || page.grant), 'a ban or a grant is in effect')
+
 export const backUp = move('the room is exported', async (story) => {
+  needNoMeasures(story)
   story.backup = { folder: story.site.newFolder(), moment: story.now }
   await story.site.export(story.backend.room, story.backup.folder)
   if (story.mode.site !== 'cluster') story.oracle.timeline.stored()
@@ -82,6 +87,7 @@ export const backUp = move('the room is exported', async (story) => {
 function loseStore(story: Story, kind: 'crash' | 'import', recover: (folder: string) => void | Promise<void>): Promise<void> {
   const { site, backup } = story
   need(backup && !story.mode.archive, 'that needs an export, and no archive')
+  needNoMeasures(story)
   story.allowances.avoid('export-of-lost-edits', backup.moment.lost)
   const fault = async () => {
     await site.kill()

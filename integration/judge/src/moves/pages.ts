@@ -1,10 +1,11 @@
 // The moves of the people at the pages.
 import { boardKey, schema } from '../app'
 import type { Page } from '../browser/page'
+import { need } from '../failure'
 import type { Story } from '../story'
 import { hasEntity, idOf, inCycles, isKnown, isLink, kindOf } from '../view'
 import type { Patch } from '../view'
-import { move, need, needRole, wouldBeCycle } from './move'
+import { move, needRole, wouldBeCycle } from './move'
 
 const needShown = (page: Page) => need(!page.hidden, `the tab of ${page.name} is hidden`)
 const needOnline = (page: Page) => need(page.online, `${page.name} is offline`)
@@ -110,6 +111,7 @@ export const goOffline = move('{page} goes offline', async (story, page) => {
 
 function connectAll(_: Story, pages: Page[]): void {
   need(!pages.some((page) => page.online), 'a page is online already')
+  need(!pages.some((page) => page.banned), 'a page is banned')
   for (const page of pages) page.connect()
 }
 
@@ -126,6 +128,7 @@ export const reload = move('{page} reloads', async (story, page) => {
 
 export const reloadAndConnect = move('{page} reloads and connects at once', async (story, page) => {
   need(!page.online, `${page.name} is online`)
+  need(!page.banned, `${page.name} is banned`)
   await story.reload(page, page.traits.persistent && !page.traits.module && story.allowances.use('reload-loses-writes') ? 'all' : 'finished')
   if (!story.oracle.heldBy(page)?.lost || (!page.traits.module && story.allowances.use('resync-before-first-frame'))) page.frame()
   page.connect()
@@ -143,7 +146,7 @@ export const renewToken = move('{page} gets a token as {word}', async (story, pa
   needShown(page)
   page.renewToken(role)
   await story.settle()
-  const hasRole = async () => !page.online || (await story.backend.session(page.clientId)).role === role
+  const hasRole = async () => !page.online || (await story.backend.session(page.clientId)).role === (page.grant?.role ?? role)
   if (!(await story.site.eventually(hasRole))) throw new Error(`the session of ${page.name} does not become a ${role}`)
 })
 

@@ -1,10 +1,29 @@
 // An entity belongs to the subject that first created it, for good. A lost author comes back with that subject's page.
-import { boardKey } from '../app'
+import { boardKey, roles } from '../app'
 import { backendClient } from '../backend'
 import type { Snapshot } from '../backend'
+import type { Client } from '../browser/network'
 import { Failure } from '../failure'
-import { idOf, viewOf } from '../view'
+import type { Frame } from '../site/site'
+import { hasEntity, idOf, isMark, viewOf } from '../view'
 import type { Cause, Moment, Timeline } from './timeline'
+
+/** Which entities a page knows to be its user's. It must know all of them, unless it has had a role without a use for marks. */
+export class Marks {
+  readonly #spared = new Set<Client>()
+  #sent: string[] = []
+
+  /** Notes a client's rights, and the message that the room has just handled. */
+  note(client: Client, { documentPatches = [] }: Partial<Frame> = {}): void {
+    const role = roles[client.role]
+    if (!client.writes || (role?.change !== 'own' && role?.delete !== 'own')) this.#spared.add(client)
+    this.#sent = documentPatches.flatMap((patch) => Object.keys(patch).filter(isMark).map(idOf))
+  }
+
+  has(client: Client, id: string): boolean {
+    return !this.#spared.has(client) || this.#sent.includes(id)
+  }
+}
 
 /** Reports whether the room got an entity from a resync, and has not been restored or deleted since, which ends all recovery. */
 function wasResent(id: string, { parent, kind, copy }: Moment): boolean {
@@ -13,13 +32,14 @@ function wasResent(id: string, { parent, kind, copy }: Moment): boolean {
 }
 
 /** Throws unless a change has left every entity with the right author. */
-export function judgeAuthors(timeline: Timeline, { state, authors = {} }: Snapshot, { kind, author, held }: Cause): void {
+export function judgeAuthors(timeline: Timeline, { state, authors = {} }: Snapshot, { kind, author, held, role = '' }: Cause, marked: (id: string) => boolean): void {
   const before = timeline.now.snapshot
   const known = new Set(Object.keys(before.state).map(idOf))
   for (const id of new Set([...Object.keys(viewOf(state)).map(idOf), ...Object.keys({ ...before.authors, ...authors })])) {
     let expected = before.authors?.[id]
     if (!known.has(id) && id !== idOf(boardKey) && kind === 'edit' && author !== backendClient) expected = author
-    if (kind === 'resync' && held?.snapshot.authors?.[id] === author && (!known.has(id) || wasResent(id, timeline.now))) expected ??= author
+    const claims = marked(id) && (roles[role]?.create || hasEntity(timeline.now.view, id))
+    if (claims && held?.snapshot.authors?.[id] === author && (!known.has(id) || wasResent(id, timeline.now))) expected ??= author
     if (authors[id] === expected) continue
     // A restored document names its authors. In a new room, they replace the deleted room's authors.
     const broughtBack = kind === 'create' || (!expected && (kind === 'restore' || kind === 'revert' || (kind === 'resync' && authors[id] === author)))

@@ -8,7 +8,7 @@ import { blankBoard, boardKey } from '../app'
 import { equal, isKnown, mapValues, seen } from '../view'
 import type { Fields, Patch, View } from '../view'
 
-interface Component {
+export interface Component {
   /** Nothing, if the component does not exist. */
   readonly values?: Fields
   /** The number of the edit that wrote each field. Under _exists, it is the last edit that has named the component. */
@@ -42,7 +42,7 @@ function edited(key: string, c: Component, data: Fields, edit: number): Componen
 }
 
 /** Returns two versions of a component as one, with the later value of each field. */
-function merged(a: Component, b: Component): Component {
+export function merged(a: Component, b: Component): Component {
   if (a === b || !a.values || !b.values) return lastEdit(b) > lastEdit(a) ? b : a
   const later = (name: string) => (b.edits[name] > a.edits[name] ? b : a)
   return { values: mapValues(a.values, (_, name) => later(name).values![name]), edits: mapValues(a.edits, (_, name) => later(name).edits[name]) }

@@ -1,7 +1,7 @@
 // Which part of a message its writer's role permits.
 import { roles } from '../app'
 import type { Role } from '../app'
-import { equal, idOf, kindOf } from '../view'
+import { equal, idOf, isLink, kindOf } from '../view'
 import type { Fields, Patch } from '../view'
 
 export interface Writer {
@@ -61,7 +61,15 @@ export class Permissions {
     return Object.fromEntries(Object.entries(taken).map(([key, data]) => [key, kindOf(key) === 'Pin' && unborn.has(data.to) ? { ...data, to: null } : data]))
   }
 
-  /** Does the same for the entries of one entity. It returns nothing if they create the entity, and may not. */
+  /** Reports whether a writer may give a field another value, or delete a component that is missing. */
+  mayConfirm(writer: Writer, key: string, field: string): boolean {
+    const stored = this.live(key)
+    const other = stored && !isLink(field) && isNumeric(stored[field]) ? 1 : 'another value'
+    const entry = stored ? { [field === '_exists' ? 'anything' : field]: other } : { _exists: false }
+    return key in this.permitted(writer, { [key]: entry })
+  }
+
+  /** Is `permitted` for the entries of one entity. It returns nothing if they create the entity, and may not. */
   #permittedOf(id: string, name: string, role: Role, entries: [string, Fields][]): [string, Fields][] | undefined {
     const reaches = (right: Role['change'], id: string) => right === 'all' || (right === 'own' && this.authors[id] === name)
     const locked = (layer: unknown) => !role.unlock && this.#isLocked(layer)

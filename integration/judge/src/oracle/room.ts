@@ -7,46 +7,21 @@ import type { Backend, Snapshot } from '../backend'
 import type { Client } from '../browser/network'
 import { Page, isAnswer } from '../browser/page'
 import { Failure, refute } from '../failure'
-import type { Mode } from '../modes'
 import { hidLostLock } from '../signs'
 import type { Frame } from '../site/site'
 import type { Name } from '../table'
 import { describe, differences, equal, filtered, idOf, isEmpty, isMark, json, mapValues, valueIn, viewOf } from '../view'
 import type { Difference, Patch, View } from '../view'
-import { judgeAuthors } from './authors'
+import { Marks, judgeAuthors } from './authors'
+import type { Return, RoomFinding } from './findings'
 import { Model, componentOf, emptyCopy, lastEdit } from './model'
+import type { Copy } from './model'
 import { Receipts } from './receipts'
+import { withinRole, yieldingTo } from './resync'
 import { Permissions } from './roles'
 import { RuledChange, asStored, isLax } from './rules'
 import { Timeline } from './timeline'
 import type { Cause, Moment } from './timeline'
-
-/** A page that has reconnected, until it has supplied the room's losses. */
-export interface Return {
-  page: Page
-  /** The room as the page saw it last. */
-  held?: Moment
-  /** The page's edits since then that the room has not taken whole: refused edits, deltas, and updates of missing components. */
-  pending: Patch
-  /** Those that its role or the rules have refused. */
-  refused: Patch
-  /** Those that were refused once the room had their lost components again. */
-  refusedInAnswer?: Patch
-}
-
-/** A field of the document that is not as the edits give it. */
-export interface RoomFinding extends Difference {
-  timeline: Timeline
-  before: Moment
-  after: Snapshot
-  cause: Cause
-  mode: Mode
-  /** Whether the field has kept its value. */
-  unchanged: boolean
-  /** Set if the change was a page's answer to a resync, or the lack of an answer. */
-  returned?: Return
-  answer?: Patch
-}
 
 export class RoomOracle {
   readonly model = new Model()
@@ -55,6 +30,7 @@ export class RoomOracle {
   taken: Patch[] = []
   /** The room as each page showed it when it was last judged, and the page's timestamp then. */
   readonly #shown = new Map<Page, { moment: Moment; lastTimestamp: number }>()
+  readonly marks = new Marks()
   readonly #receipts = new Receipts()
   readonly #returns = new Map<Client, Return>()
   readonly #wrongValues = new Map<string, Name>()
@@ -93,6 +69,7 @@ export class RoomOracle {
   /** Judges the room after a client's message. */
   async handled(client: Client, frame: Frame, answered: boolean): Promise<void> {
     const module = client instanceof Page && client.traits.module
+    this.marks.note(client, frame)
     if (module && frame.lastTimestamp === 0) return // it has nothing to supply, or has just answered
     if (frame.type === 'reconnect' && client instanceof Page && client.writes && roles[client.role]) {
       this.#returns.set(client, { page: client, held: this.heldBy(client, frame.lastTimestamp), pending: {}, refused: {} })
@@ -123,7 +100,8 @@ export class RoomOracle {
     if (this.backend.site.mode.rules) {
       const stored = asStored(patch, this.now.snapshot.timestamp, after)
       const mend = (key: string) => ({ ...stored[key], ...filtered(patch[key], (value, name) => !isLax(name, value)) })
-      patch = client.reckless ? stored : filtered(mapValues(patch, (_, key) => mend(key)), (data) => !isEmpty(data))
+      const repaired = client.reckless ? stored : filtered(mapValues(patch, (_, key) => mend(key)), (data) => !isEmpty(data))
+      if (!equal(repaired, patch) && this.allowances.use('value-repaired')) patch = repaired
     }
     // A whole component also writes the default of each field that neither it nor the room has.
     const defaults = (key: string) => filtered(this.now.view[key] ?? {}, (_, name) => key !== boardKey && !(name in (after.state[key] ?? {})))
@@ -137,17 +115,14 @@ export class RoomOracle {
     const { page, held, pending } = returned
     this.#returns.delete(page)
     const { components, ...copy } = held?.copy ?? emptyCopy
-    // A refused tombstone for a missing component makes no difference now, but it would keep out another page's copy.
-    const refused = (key: string) => !components[key]?.values && !(key in after.state) && this.#distrusts(returned)
     // A page that has returned to a restored room was told to drop the components that the restore keeps out.
     // It also keeps a tombstone that the room has refused from it before.
     const supplied = this.timeline.moments.flatMap((moment) => (moment.author === page.name && moment.held) || [])
     const deleted = (key: string) => Math.max(0, ...supplied.map((earlier) => componentOf(earlier.copy, key)).filter((c) => !c.values).map(lastEdit))
     const dropped = mapValues(filtered(answer, ({ _exists }, key) => _exists === false && !(key in pending)), (_, key) => ({ edits: { _exists: Math.max(copy.replaced, deleted(key)) } }))
-    // A refused migration makes no difference now either, and the room cannot know that the migrated width equals its own.
-    const unmigrated = (key: string) => this.#distrusts(returned) && answer[key]?._version && after.state[key]?._exists && !after.state[key]._version
-    const offered = mapValues(filtered(components, (c) => lastEdit(c!) > 0), (c, key) => (unmigrated(key) ? { ...c, edits: { ...c!.edits, width: 0 } } : c))
-    this.model.fillIn({ ...copy, components: filtered({ ...dropped, ...offered }, (_, key) => !refused(key)) })
+    const offered = filtered(components, (c) => lastEdit(c!) > 0)
+    const stray = filtered(dropped, (c, key) => !offered[key] && lastEdit(c) > lastEdit(componentOf(this.model.room, key)) && this.allowances.use('dropped-component-resent'))
+    this.#fillIn(returned, { ...copy, components: { ...stray, ...offered } }, answer, after)
     // A lost lock binds the pending edits only if the room has taken it. So they are judged by the room's other fields, which #judge checks.
     const [filled, stored] = [this.model.view, viewOf(after.state)]
     const alters = (key: string, name: string) => name in pending[key] && !equal(pending[key][name], this.now.view[key]?.[name])
@@ -157,18 +132,26 @@ export class RoomOracle {
       const whole = data._exists === false || (data._exists && !filled[key])
       return filtered(answer[key] ?? {}, (value, name) => name in data && !isBufferDelta(value) && (whole || name !== '_exists'))
     })
-    const authors = { ...filtered(held?.snapshot.authors ?? {}, (name, id) => name === page.name && !Object.keys(after.state).some((key) => idOf(key) === id)), ...after.authors }
+    const authors = { ...filtered(held?.snapshot.authors ?? {}, (name, id) => name === page.name && roles[page.role]?.create && this.marks.has(page, id) && !Object.keys(after.state).some((key) => idOf(key) === id)), ...after.authors }
     const taken = this.#edit({}, this.permitted(page, filtered(repeated, (data) => !isEmpty(data)), { state, authors }), after)
     returned.refusedInAnswer = mapValues(repeated, (data, key) => filtered(data, (_, name) => !(name in (taken[key] ?? {}))))
     this.taken.push(answer)
     this.#judge(after, { kind: 'resync', author: page.name, held, role: page.role, refused: returned.refused }, page.route.node, { returned, answer })
   }
 
+  /** Gives the model as much of a page's copy as counts. The authors after the answer are judged by themselves. */
+  #fillIn({ page, held }: Return, copy: Copy, answer: Patch, { authors = {} }: Snapshot): void {
+    const { snapshot } = this.now
+    if (!this.backend.site.mode.roles || !held) return this.model.fillIn(copy)
+    this.model.room = yieldingTo(this.now, held, (id) => authors[id] === page.name && !snapshot.authors?.[id])
+    this.model.fillIn(page.role === 'teacher' ? copy : withinRole(copy, this.model.room, page, new Permissions(snapshot.state, authors), answer))
+  }
+
   /** Judges the pages that have returned without an answer to a resync: they must hold nothing that the room has lost. */
   settle(): void {
     for (const returned of this.#returns.values()) {
       if (!returned.held?.lost) continue
-      this.model.fillIn(returned.held.copy)
+      this.#fillIn(returned, returned.held.copy, {}, this.now.snapshot)
       this.#judge(this.now.snapshot, { kind: 'resync', author: returned.page.name, held: returned.held, role: returned.page.role }, returned.page.route.node, { returned })
     }
     this.#returns.clear()
@@ -220,7 +203,9 @@ export class RoomOracle {
     const ruled = found.filter((difference) => rules && !mustStay(difference) && rules.callsFor(difference, expected, view, cause.kind === 'restore'))
     const unlocked: Difference[] = [] // the offline edits that a lost lock has not stopped, which count as new edits
     for (const difference of found) {
-      if (ruled.includes(difference) || this.#resendsClearedLink(difference, context.answer) || this.#resendsLeftOut(difference, context.answer) || (returned && this.#distrusts(returned) && this.#isAsPermitted(returned.page, difference, expected, after))) continue
+      if (ruled.includes(difference) && this.allowances.use(difference.field === 'parent' ? 'cycle-broken' : 'entity-left-out')) continue
+      if (this.#resendsClearedLink(difference, context.answer) && this.allowances.use('cleared-link-resent')) continue
+      if (this.#resendsLeftOut(difference, context.answer) && this.allowances.use('left-out-resent')) continue
       const unchanged = equal(difference.actual, valueIn(before.view, difference.key, difference.field))
       const finding = { ...difference, ...context, timeline: this.timeline, before, after, cause, mode, unchanged }
       this.#excuse(finding)
@@ -240,7 +225,7 @@ export class RoomOracle {
       if (cause.kind === 'resync') this.#clearedLinks.add(json([key, after.timestamps?.[key].parent]))
     }
     if (cause.kind === 'import') for (const { key } of ruled) this.#leftOut.add(json([key, after.timestamps?.[key]?._exists]))
-    if (mode.roles && cause.author) judgeAuthors(this.timeline, after, cause)
+    if (mode.roles && cause.author) judgeAuthors(this.timeline, after, cause, (id) => returned !== undefined && this.marks.has(returned.page, id))
     this.timeline.add(after, view, this.model.room, cause)
   }
 
@@ -270,25 +255,5 @@ export class RoomOracle {
     if (earlier && !this.allowances.covering('room', finding) && this.allowances.use(earlier)) return
     const { name } = this.allowances.excuse('room', finding, new Failure(`the room is right after: ${cause.kind}`, describe(finding, 'the room has', 'the edits give')))
     if (!unchanged && field !== '_exists') this.#wrongValues.set(json([key, field, actual]), name)
-  }
-
-  /**
-   * An import is no proof of a loss, and a start with a whole write-ahead log trusts no loss after the room's latest change.
-   * A page then supplies only as much as its role permits, unless a teacher has reported the same loss.
-   */
-  #distrusts({ page, held }: Return): boolean {
-    if (!this.backend.site.mode.roles || page.role === 'teacher') return false
-    const since = this.timeline.moments.slice(held?.index)
-    const unchanged = ({ snapshot, index }: Moment) => since.some((loss) => loss.index < index && ['crash', 'import'].includes(loss.kind) && loss.snapshot.timestamp === snapshot.timestamp)
-    const imported = since.findLastIndex((moment) => moment.kind === 'import' || (moment.kind === 'restart' && this.backend.site.wal && unchanged(moment)))
-    return imported >= 0 && !since.slice(imported).some((moment) => !moment.lost && moment.role === 'teacher' && moment.held === held)
-  }
-
-  /** Reports whether a field is as it would be if the page had supplied a view by an ordinary edit, except that links to refused entities stay. */
-  #isAsPermitted(page: Page, { key, field, actual }: Difference, supplied: View, { authors }: Snapshot): boolean {
-    const patch: Patch = {}
-    for (const { key, field, actual } of differences(supplied, this.now.view)) patch[key] = { ...patch[key], ...(field === '_exists' && supplied[key]), [field]: actual }
-    const permitted = this.permitted(page, patch, { ...this.now.snapshot, authors })[key] ?? {}
-    return equal(actual, field in permitted ? patch[key][field] : valueIn(this.now.view, key, field))
   }
 }

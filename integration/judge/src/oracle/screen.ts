@@ -5,15 +5,8 @@ import type { Page } from '../browser/page'
 import type { Mode } from '../modes'
 import { differences, equal, hasEntity, idOf, isKnown, isLink, json, kindOf, mapValues } from '../view'
 import type { Difference, Patch } from '../view'
+import type { ScreenFinding } from './findings'
 import type { Moment, Timeline } from './timeline'
-
-/** A field that a page does not show as the room has it. */
-export interface ScreenFinding extends Difference {
-  page: Page
-  room: Moment
-  timeline: Timeline
-  mode: Mode
-}
 
 /** The module must show a link to a missing entity as null. */
 const withoutDanglingLinks = (view: Patch) => mapValues(view, (fields) => mapValues(fields, (value, name) => (isLink(name) && !hasEntity(view, value) ? null : value)))

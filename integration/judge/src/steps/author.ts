@@ -1,6 +1,7 @@
 // The author of a random story. A step draws moves that suit the story so far, and plays them.
 import type { Page } from '../browser/page'
 import type { Move } from '../moves/move'
+import type { Player } from '../player'
 import { Random } from '../random'
 import type { Story } from '../story'
 import type { View } from '../view'
@@ -10,14 +11,16 @@ export type Step = (author: Author) => unknown
 export type Steps = [number, Step][]
 
 export class Author {
+  readonly story: Story
   readonly random: Random
   #serial = 10
   #after?: number
 
   constructor(
-    readonly story: Story,
+    readonly player: Player,
     seed: number,
   ) {
+    this.story = player.story
     this.random = new Random(seed)
   }
 
@@ -44,7 +47,7 @@ export class Author {
   async play<Values extends unknown[]>(move: Move<Values>, ...values: NoInfer<Partial<Values>>): Promise<void> {
     const after = this.#after
     this.#after = undefined
-    if (!values.includes(undefined)) await this.story.play({ number: this.story.line + 1, after, move, args: move.store(values as Values) })
+    if (!values.includes(undefined)) await this.player.play({ number: this.story.line + 1, after, move, args: move.store(values as Values) })
   }
 
   /** Takes up to `most` random steps, and checks the story after each. */

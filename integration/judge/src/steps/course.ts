@@ -4,11 +4,12 @@ import * as backend from '../moves/backend'
 import type { Move } from '../moves/move'
 import * as outages from '../moves/outages'
 import * as pages from '../moves/pages'
-import type { Story } from '../story'
+import type { Player } from '../player'
 import { Author } from './author'
 import type { Step } from './author'
 import { bringBack, commonSteps, editOn, isOnline, simpleSteps, thenMostReturn } from './common'
 import { historySteps } from './history'
+import { moderationSteps } from './moderation'
 import { roleSteps } from './roles'
 import { ruleSteps } from './rules'
 
@@ -43,10 +44,11 @@ function outagesOf({ site, archive }: Mode): Step[] {
 }
 
 /** Plays the story of a seed. The write-ahead log hides faults in the recovery from pages, so odd seeds go without it. */
-export async function improvise(story: Story, seed: number): Promise<void> {
-  const author = new Author(story, seed)
-  const [{ random }, { mode }] = [author, story]
-  const steps = [...commonSteps, ...(mode.archive ? historySteps : []), ...(mode.rules ? ruleSteps : []), ...(mode.roles ? roleSteps : [])]
+export async function improvise(player: Player, seed: number): Promise<void> {
+  const author = new Author(player, seed)
+  const { random, story } = author
+  const { mode } = story
+  const steps = [...commonSteps, ...(mode.archive ? historySteps : []), ...(mode.rules ? ruleSteps : []), ...(mode.roles ? [...roleSteps, ...moderationSteps] : [])]
 
   if (seed % 2 === 1) await author.play(outages.dropLog)
   await author.play(random.pick([backend.create, backend.create, backend.createAndPatch, backend.createAfterVisit])!)

@@ -60,7 +60,7 @@ const changeRole: Step = async (author) => {
   await editOn(author, page)
 }
 
-const forgeResync: Step = (author) => {
+export const forgeResync: Step = (author) => {
   const { random, story } = author
   const [page, role, wild] = [author.anyPage()!, random.pick(Object.keys(roles).slice(1))!, wildPatch(author)]
   const permitted = Object.keys(story.oracle.permitted({ name: page.name, role, writes: true }, wild)).map(idOf)
