@@ -18,6 +18,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
@@ -85,7 +86,7 @@ func notRead(err error) error {
 // damageOf returns the error for a room that its owner cannot load because it is damaged in the archive,
 // and nil for any other. The owner's reply does not say why.
 func (n *Node) damageOf(ctx context.Context, id string) error {
-	if _, err := n.askCold(ctx, id, &engine.Request{Kind: engine.AskInfo}); errors.Is(err, room.ErrDamaged) {
+	if _, err := n.askCold(ctx, id, &request.Request{Kind: request.AskInfo}); errors.Is(err, room.ErrDamaged) {
 		return err
 	}
 	return nil
@@ -93,7 +94,7 @@ func (n *Node) damageOf(ctx context.Context, id string) error {
 
 // askCold answers a read of a room that is only in the archive, without bringing it into Redis. It
 // returns nil and no error for any other room.
-func (n *Node) askCold(ctx context.Context, id string, q *engine.Request) (*engine.Answer, error) {
+func (n *Node) askCold(ctx context.Context, id string, q *request.Request) (*request.Answer, error) {
 	i := n.life.Load()
 	if i.archiver == nil {
 		return nil, nil
@@ -105,8 +106,8 @@ func (n *Node) askCold(ctx context.Context, id string, q *engine.Request) (*engi
 	if r, err := i.edge.Ask(ctx, replog.Item{Kind: replog.ItemLook, Room: id}); err != nil || r.Found {
 		return nil, err
 	}
-	if q.Kind == engine.AskArchive {
-		return new(engine.Answer), nil
+	if q.Kind == request.AskArchive {
+		return new(request.Answer), nil
 	}
 	cold, err := i.archiver.Fetch(ctx, id, nil)
 	if err != nil {
@@ -148,7 +149,7 @@ func (i *incarnation) recoverRoom(ctx context.Context, id string, s *room.Snapsh
 	if i.versions.written() < format.Cold {
 		return room.ErrUpgrading
 	}
-	q, err := engine.NewRecover(s)
+	q, err := request.NewRecover(s)
 	if err != nil {
 		return err
 	}
@@ -173,7 +174,7 @@ func (n *Node) awaitArchived(ctx context.Context, id string, timestamp int64) er
 // Erase implements [room.Eraser]. It removes the content from Redis and from [Config.Storage]. It may
 // return [room.ErrUpgrading].
 func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
-	info, err := n.host().Erase(ctx, id, closedFor, engine.Guard(g))
+	info, err := n.host().Erase(ctx, id, closedFor, request.Guard(g))
 	if err != nil {
 		return err
 	}
@@ -238,7 +239,7 @@ func (n *Node) Warm(ctx context.Context, after string) (rooms int, next string, 
 			if i.Headroom.Of(warming, replog.PartitionOf(id)).Scarce(0) {
 				return room.ErrNoSpace
 			}
-			if _, err := n.request(warming, id, &engine.Request{Kind: engine.AskInfo}); err != nil && !errors.Is(err, room.ErrNoRoom) {
+			if _, err := n.request(warming, id, &request.Request{Kind: request.AskInfo}); err != nil && !errors.Is(err, room.ErrNoRoom) {
 				return fmt.Errorf("room %q: %w", id, err)
 			}
 			return nil

@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )
@@ -29,7 +29,7 @@ func (n *Node) newHistory() *history.History {
 
 // archiveNow has a room's owner write it to the archive, and waits for that.
 func (n *Node) archiveNow(ctx context.Context, id string) error {
-	a, err := n.request(ctx, id, &engine.Request{Kind: engine.AskArchive})
+	a, err := n.request(ctx, id, &request.Request{Kind: request.AskArchive})
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 )
 
@@ -35,14 +35,14 @@ func (n *Node) host() driver.Host {
 }
 
 // request sends a request to a room.
-func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engine.Answer, error) {
+func (n *Node) request(ctx context.Context, id string, q *request.Request) (*request.Answer, error) {
 	if err := n.life.Load().archiver.Safe(ctx); err != nil {
 		return nil, err
 	}
 	if q.TakesSpace() && n.life.Load().Headroom.Of(ctx, replog.PartitionOf(id)).Scarce(int64(len(q.Text))) {
 		return nil, room.ErrNoSpace
 	}
-	if q.Kind == engine.AskRead || q.Kind == engine.AskBans || q.Kind == engine.AskArchive || q.DryRun {
+	if q.Kind == request.AskRead || q.Kind == request.AskBans || q.Kind == request.AskArchive || q.DryRun {
 		if a, err := n.askCold(ctx, id, q); a != nil || err != nil {
 			return a, err
 		}
@@ -59,12 +59,12 @@ func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engi
 
 // ask sends a request through the log. Idempotent requests are retried if the answer is lost, by the
 // edge that via then returns.
-func ask(ctx context.Context, via func() *edge.Edge, id string, q *engine.Request) (*engine.Answer, error) {
+func ask(ctx context.Context, via func() *edge.Edge, id string, q *request.Request) (*request.Answer, error) {
 	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Begins()}
-	it.Urgent = !q.Kind.Adds() && q.Kind != engine.AskRecover && it.Size() < longRequest
-	again := q.Kind.Reads() && q.Kind != engine.AskSay || engine.Moderates(q) || q.Key != "" || q.DryRun
+	it.Urgent = !q.Kind.Adds() && q.Kind != request.AskRecover && it.Size() < longRequest
+	again := q.Kind.Reads() && q.Kind != request.AskSay || request.Moderates(q) || q.Key != "" || q.DryRun
 	for asked := false; ; {
-		r, err := via().Question(ctx, it, q.Kind == engine.AskRead)
+		r, err := via().Question(ctx, it, q.Kind == request.AskRead)
 		switch {
 		case errors.Is(err, ErrNoAnswer) && again:
 			asked = true
@@ -79,9 +79,9 @@ func ask(ctx context.Context, via func() *edge.Edge, id string, q *engine.Reques
 			return nil, errNotAnswered
 		case r.Document != nil:
 			s, err := room.ParseSnapshot(r.Document)
-			return &engine.Answer{Snapshot: s}, err
+			return &request.Answer{Snapshot: s}, err
 		}
-		a := new(engine.Answer)
+		a := new(request.Answer)
 		if err := json.Unmarshal(r.Answer, a); err != nil {
 			return nil, err
 		}
@@ -115,7 +115,7 @@ func (n *Node) infos(ctx context.Context, ids []string) ([]room.Info, error) {
 	if err := n.life.Load().archiver.Safe(ctx); err != nil {
 		return nil, err
 	}
-	answers := make([]*engine.Answer, len(ids)) // set for rooms in memory
+	answers := make([]*request.Answer, len(ids)) // set for rooms in memory
 	g, asking := errgroup.WithContext(ctx)
 	g.SetLimit(infosAtOnce)
 	for at, id := range ids {
@@ -124,7 +124,7 @@ func (n *Node) infos(ctx context.Context, ids []string) ([]room.Info, error) {
 			if err != nil || !r.Found {
 				return err
 			}
-			answers[at] = new(engine.Answer)
+			answers[at] = new(request.Answer)
 			return json.Unmarshal(r.Answer, answers[at])
 		})
 	}
@@ -169,7 +169,7 @@ func (n *Node) Document(ctx context.Context, id string, keys ...string) (*room.S
 // Write implements [room.Host]. After [ErrNoAnswer], the change may have been applied or may be
 // applied later. A write with a key is retried.
 func (n *Node) Write(ctx context.Context, id string, w room.Write) (timestamp int64, err error) {
-	return n.host().Write(ctx, id, engine.Write(w))
+	return n.host().Write(ctx, id, request.Write(w))
 }
 
 // Say implements [room.Host].
@@ -189,12 +189,12 @@ func (n *Node) Delete(ctx context.Context, id string, closedFor time.Duration) e
 
 // CreateGuarded implements [room.Guarder].
 func (n *Node) CreateGuarded(ctx context.Context, id string, s *room.Snapshot, g room.Guard) (room.Info, error) {
-	return n.host().CreateGuarded(ctx, id, s, engine.Guard(g))
+	return n.host().CreateGuarded(ctx, id, s, request.Guard(g))
 }
 
 // DeleteGuarded implements [room.Guarder].
 func (n *Node) DeleteGuarded(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
-	return n.host().DeleteGuarded(ctx, id, closedFor, engine.Guard(g))
+	return n.host().DeleteGuarded(ctx, id, closedFor, request.Guard(g))
 }
 
 // Ban implements [room.Host].
@@ -246,7 +246,7 @@ func (n *Node) List(ctx context.Context, o room.ListOptions) (rooms []room.Info,
 // Restore implements [room.Restorer]. After [ErrNoAnswer], the restore may have been applied or may be
 // applied later. One with a key is retried.
 func (n *Node) Restore(ctx context.Context, id string, r room.Restore) (room.Restored, error) {
-	return n.host().Restore(ctx, id, engine.Restore(r))
+	return n.host().Restore(ctx, id, request.Restore(r))
 }
 
 type driven = driver.Driven

@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -127,7 +128,7 @@ func TestBusyLargeRoomDoesNotBlockOthers(t *testing.T) {
 	begun, end := make(chan struct{}), make(chan struct{})
 	n := startNode(t, r.Addr, func(c *Config) {
 		c.beforeApply = func(e engine.Event) {
-			if isBomb(e) || e.Kind == engine.Asked && e.Request.Kind == engine.AskDelete {
+			if isBomb(e) || e.Kind == engine.Asked && e.Request.Kind == request.AskDelete {
 				begun <- struct{}{}
 				<-end
 			}

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room/history"
 )
@@ -114,7 +114,7 @@ var (
 // Erase implements [Eraser]. It saves the erased room, and then removes earlier copies from a [Purger] and from
 // the write-ahead log.
 func (m *Manager) Erase(ctx context.Context, id string, closedFor time.Duration, g Guard) error {
-	if _, err := m.host().Erase(ctx, id, closedFor, engine.Guard(g)); err != nil {
+	if _, err := m.host().Erase(ctx, id, closedFor, request.Guard(g)); err != nil {
 		return err
 	}
 	r, err := m.Room(ctx, id) // it may have a storage of its own

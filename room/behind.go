@@ -6,6 +6,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -37,12 +38,12 @@ func (m *Manager) saveAllAgain() {
 
 // recover gives the room the changes of a later state of itself, even if it is closed.
 func (r *Room) recover(later *Snapshot) error {
-	q, err := engine.NewRecover(later)
+	q, err := request.NewRecover(later)
 	if err != nil {
 		return err
 	}
 	r.mu.Lock()
-	r.answer = &engine.Answer{Refused: engine.RoomFailed} // unless the room answers
+	r.answer = &request.Answer{Refused: request.RoomFailed} // unless the room answers
 	r.applyLocked(&engine.Event{Kind: engine.Asked, Request: q, Now: Clock(time.Now())})
 	if err = r.answer.Err(); err == nil {
 		r.saver.behind.Ahead(later.Timestamp())

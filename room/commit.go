@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/wal"
 )
 
@@ -22,7 +22,7 @@ type commit struct {
 
 // settle waits until a request may be answered. No client resends a backend's change after a crash, so the change
 // must be durable first. Any other answer must only show no change that the end of the process would lose.
-func (r *Room) settle(ctx context.Context, q *engine.Request, a *engine.Answer) error {
+func (r *Room) settle(ctx context.Context, q *request.Request, a *request.Answer) error {
 	r.mu.Lock()
 	last := r.log.Last()
 	r.mu.Unlock()
@@ -37,7 +37,7 @@ func (r *Room) settle(ctx context.Context, q *engine.Request, a *engine.Answer) 
 	}
 	err := r.log.Sync(ctx, last)
 	// A new room is saved at once, so that an import of many rooms cannot outrun the storage and fill the log.
-	if errors.Is(err, wal.ErrMissed) || err == nil && q.Kind.Unguarded() == engine.AskCreate && a.Err() == nil {
+	if errors.Is(err, wal.ErrMissed) || err == nil && q.Kind.Unguarded() == request.AskCreate && a.Err() == nil {
 		return r.commit(ctx)
 	}
 	if err != nil {
@@ -106,7 +106,7 @@ func (r *Room) nextCommit() (c *commit, closed bool) {
 
 // commits reports whether an answer tells a backend that the room is as it wants it. That includes
 // two refusals, which are what a backend gets when it repeats a request whose save failed.
-func commits(r *engine.Request, a *engine.Answer) bool {
+func commits(r *request.Request, a *request.Answer) bool {
 	err := a.Err()
 	return !r.Kind.Reads() && !r.DryRun && (err == nil || errors.Is(err, ErrExists) || errors.Is(err, ErrNoRoom))
 }

@@ -4,13 +4,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // carryOut performs one effect. It updates the delivery counter once for all recipients, because
 // all rooms share the counter and CPUs contend for it.
-func (r *Room) carryOut(e *engine.Effect) {
+func (r *Room) carryOut(e *output.Effect) {
 	if e.Answer != nil {
 		r.answer = e.Answer
 		return
@@ -32,7 +32,7 @@ func (r *Room) carryOut(e *engine.Effect) {
 }
 
 // deliver passes one effect on, or holds it back for the write-ahead log. It returns the number of messages sent.
-func (r *Room) deliver(s *subscriber, e *engine.Effect) int64 {
+func (r *Room) deliver(s *subscriber, e *output.Effect) int64 {
 	if last := r.log.Last(); (s.gate != nil || r.log.Safe() < last) && !s.closed && e.Close == nil && !s.gate.lets(e) {
 		r.holdBack(s, e, last)
 		return 0
@@ -42,7 +42,7 @@ func (r *Room) deliver(s *subscriber, e *engine.Effect) int64 {
 
 // pass passes one effect to a session's socket, or queues it behind a diff that is being built.
 // It returns the number of messages sent.
-func (r *Room) pass(s *subscriber, e *engine.Effect) int64 {
+func (r *Room) pass(s *subscriber, e *output.Effect) int64 {
 	switch {
 	case s.closed:
 	case e.Close != nil:
@@ -61,7 +61,7 @@ func (r *Room) pass(s *subscriber, e *engine.Effect) int64 {
 
 // queue puts an effect behind a session's diff. It is apart from deliver to keep the copy of e off
 // the stack of every message; see [engine.State.Handle].
-func (r *Room) queue(s *subscriber, e *engine.Effect) {
+func (r *Room) queue(s *subscriber, e *output.Effect) {
 	size, own := e.Held(), 0
 	if e.To != "" {
 		own = size
@@ -127,7 +127,7 @@ func (r *Room) broadcastCount() {
 	if f := r.counts.Take(len(r.order), time.Now()); !f.IsZero() && !r.closed {
 		sent := int64(0)
 		for _, s := range slices.Clone(r.order) {
-			sent += r.deliver(s, &engine.Effect{Frame: f})
+			sent += r.deliver(s, &output.Effect{Frame: f})
 		}
 		r.manager.stats.Deliveries.Add(sent)
 	}

@@ -9,7 +9,9 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -26,7 +28,7 @@ type ChangeStorage interface {
 // Answer is a room's response to a request.
 //
 // Deprecated: Use [Host].
-type Answer = engine.Answer
+type Answer = request.Answer
 
 // Backlog holds a session's messages while a large diff is being built for it.
 //
@@ -58,12 +60,12 @@ type Counts = driver.Counts
 // Diff is a patch message too large to build inline.
 //
 // Deprecated: It is a part of [Manager] and of a cluster node. Use those.
-type Diff = engine.Diff
+type Diff = output.Diff
 
 // DiffKind is the purpose of a [Diff].
 //
 // Deprecated: It is a part of [Manager] and of a cluster node. Use those.
-type DiffKind = engine.DiffKind
+type DiffKind = output.DiffKind
 
 // Document is what a room's clients edit.
 //
@@ -73,7 +75,7 @@ type Document = document.Handle
 // Effect is an action that a room takes in response to an event.
 //
 // Deprecated: It is a part of [Manager] and of a cluster node. Use those.
-type Effect = engine.Effect
+type Effect = output.Effect
 
 // Event is something that happens to a room.
 //
@@ -114,18 +116,18 @@ type KeyedWrite = meta.KeyedWrite
 //
 // Deprecated: Use [Host.Ban].
 func NewBan(client string, d time.Duration, reason string) *Request {
-	return engine.NewBan(client, d, reason)
+	return request.NewBan(client, d, reason)
 }
 
 // NewCreate returns a request to create a room from s.
 //
 // Deprecated: Use [Host.Create].
-func NewCreate(s *Snapshot) (*Request, error) { return engine.NewCreate(s) }
+func NewCreate(s *Snapshot) (*Request, error) { return request.NewCreate(s) }
 
 // NewDelete returns a request to delete a room.
 //
 // Deprecated: Use [Host.Delete].
-func NewDelete(closedFor time.Duration) *Request { return engine.NewDelete(closedFor) }
+func NewDelete(closedFor time.Duration) *Request { return request.NewDelete(closedFor) }
 
 // NewInbound returns an Inbound whose authorizations are canceled when ctx ends.
 //
@@ -135,12 +137,12 @@ func NewInbound(ctx context.Context, c InboundConfig) *Inbound { return driver.N
 // NewRead returns a request to read a document.
 //
 // Deprecated: Use [Host.Document].
-func NewRead(keys []string) *Request { return engine.NewRead(keys) }
+func NewRead(keys []string) *Request { return request.NewRead(keys) }
 
 // NewSay returns a request to broadcast an event.
 //
 // Deprecated: Use [Host.Say].
-func NewSay(event json.RawMessage) (*Request, error) { return engine.NewSay(event) }
+func NewSay(event json.RawMessage) (*Request, error) { return request.NewSay(event) }
 
 // NewState returns a room initialized from s.
 //
@@ -151,7 +153,7 @@ func NewState(s *Snapshot, limits Limits) *State { return engine.NewState(s, lim
 //
 // Deprecated: Use [Host.Write].
 func NewWrite(w Write, limits protocol.Limits) (*Request, error) {
-	return engine.NewWrite(engine.Write(w), limits)
+	return request.NewWrite(request.Write(w), limits)
 }
 
 // ParsePatches parses a list of patches.
@@ -164,7 +166,7 @@ func ParsePatches(text []byte, limits protocol.Limits) (*protocol.Message, error
 // ParseRequest parses the output of Request.Encode.
 //
 // Deprecated: It is a part of [Manager] and of a cluster node. Use those.
-func ParseRequest(text []byte) (*Request, error) { return engine.ParseRequest(text) }
+func ParseRequest(text []byte) (*Request, error) { return request.ParseRequest(text) }
 
 // Record is the state a room keeps in addition to its document.
 //
@@ -184,12 +186,12 @@ type RemoteSession = driver.RemoteSession
 // Request is an operation on a room that does not come from a session.
 //
 // Deprecated: Use [Host].
-type Request = engine.Request
+type Request = request.Request
 
 // RequestKind is the type of a request.
 //
 // Deprecated: Use [Host].
-type RequestKind = engine.RequestKind
+type RequestKind = request.RequestKind
 
 // RestoreState rebuilds a state from a snapshot and a checkpoint.
 //
@@ -218,26 +220,26 @@ func StoredInfo(s *Snapshot, sessions []SessionState) (Info, bool) {
 // WholeDiff returns a Diff for a snapshot's JSON.
 //
 // Deprecated: It is a part of [Manager] and of a cluster node. Use those.
-func WholeDiff(s *Snapshot) *Diff { return engine.WholeDiff(s) }
+func WholeDiff(s *Snapshot) *Diff { return output.WholeDiff(s) }
 
 // The kinds of events, requests and diffs, and the default of Config.MaxWaitingBytes.
 //
 // Deprecated: They are parts of [Manager] and of a cluster node. Use those.
 const (
-	AskBan                 = engine.AskBan
-	AskBans                = engine.AskBans
-	AskCreate              = engine.AskCreate
-	AskDelete              = engine.AskDelete
-	AskInfo                = engine.AskInfo
-	AskNotice              = engine.AskNotice
-	AskRead                = engine.AskRead
-	AskSay                 = engine.AskSay
-	AskWrite               = engine.AskWrite
+	AskBan                 = request.AskBan
+	AskBans                = request.AskBans
+	AskCreate              = request.AskCreate
+	AskDelete              = request.AskDelete
+	AskInfo                = request.AskInfo
+	AskNotice              = request.AskNotice
+	AskRead                = request.AskRead
+	AskSay                 = request.AskSay
+	AskWrite               = request.AskWrite
 	Asked                  = engine.Asked
 	DefaultMaxWaitingBytes = driver.DefaultMaxWaitingBytes
-	DiffCorrection         = engine.DiffCorrection
-	DiffDocument           = engine.DiffDocument
-	DiffPresence           = engine.DiffPresence
+	DiffCorrection         = output.DiffCorrection
+	DiffDocument           = output.DiffDocument
+	DiffPresence           = output.DiffPresence
 	Join                   = engine.Join
 	Leave                  = engine.Leave
 	Received               = engine.Received

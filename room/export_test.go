@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // An owner of an earlier release ignores Request.Whole.
 func TestExportFromAnEarlierOwner(t *testing.T) {
 	managed(t, Config{}, func(t *testing.T, m *Manager) {
 		ctx := t.Context()
-		earlier := func(ctx context.Context, id string, r *engine.Request) (*engine.Answer, error) {
-			return m.ask(ctx, id, &engine.Request{Kind: r.Kind})
+		earlier := func(ctx context.Context, id string, r *request.Request) (*request.Answer, error) {
+			return m.ask(ctx, id, &request.Request{Kind: r.Kind})
 		}
 		if _, err := m.Create(ctx, "r", nil); err != nil {
 			t.Fatal(err)

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -16,18 +16,18 @@ type gate struct {
 }
 
 type gated struct {
-	engine.Effect
+	output.Effect
 	after int64 // the room's last change at the time
 }
 
 // lets reports whether a message may overtake the waiting messages. Presence may, but not its sender's earlier
 // presence, nor presence that the room itself sends. Even the ack of a cursor waits, since it has a timestamp.
-func (g *gate) lets(e *engine.Effect) bool {
+func (g *gate) lets(e *output.Effect) bool {
 	return e.To == "" && e.Frame.Soft() && (g == nil || !g.presence[""] && !g.presence[senderOf(e)])
 }
 
 // senderOf identifies the client whose patch is broadcast, by the start of the message. It is empty for other messages.
-func senderOf(e *engine.Effect) string {
+func senderOf(e *output.Effect) string {
 	if e.To != "" || e.Frame.IsZero() {
 		return ""
 	}
@@ -38,7 +38,7 @@ func senderOf(e *engine.Effect) string {
 }
 
 // holdBack puts an effect behind a session's gate.
-func (r *Room) holdBack(s *subscriber, e *engine.Effect, after int64) {
+func (r *Room) holdBack(s *subscriber, e *output.Effect, after int64) {
 	if s.gate == nil {
 		s.gate = &gate{presence: map[string]bool{}}
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // Guarder is a [Host] that can create and delete a room on a condition, and only once however often
@@ -28,10 +28,10 @@ type Guard struct {
 
 // CreateGuarded implements [Guarder].
 func (m *Manager) CreateGuarded(ctx context.Context, id string, s *Snapshot, g Guard) (Info, error) {
-	return m.host().CreateGuarded(ctx, id, s, engine.Guard(g))
+	return m.host().CreateGuarded(ctx, id, s, request.Guard(g))
 }
 
 // DeleteGuarded implements [Guarder].
 func (m *Manager) DeleteGuarded(ctx context.Context, id string, closedFor time.Duration, g Guard) error {
-	return m.host().DeleteGuarded(ctx, id, closedFor, engine.Guard(g))
+	return m.host().DeleteGuarded(ctx, id, closedFor, request.Guard(g))
 }

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -85,25 +85,25 @@ type ListOptions struct {
 
 // Reasons for which a room refuses a request or a client.
 var (
-	ErrNoRoom    = engine.ErrNoRoom    // there is no such room
-	ErrExists    = engine.ErrExists    // the room already exists
-	ErrDeleted   = engine.ErrDeleted   // the room was deleted, and refuses joins for a while
-	ErrBanned    = engine.ErrBanned    // the client is banned from the room
-	ErrChanged   = engine.ErrChanged   // the document has a different timestamp
-	ErrKeyReused = engine.ErrKeyReused // the idempotency key was used for another write
-	ErrManyKeys  = engine.ErrManyKeys  // the room cannot remember another idempotency key yet
-	ErrTooLarge  = engine.ErrTooLarge  // the change exceeds the room's size limit
-	ErrNoSpace   = engine.ErrNoSpace   // the space left in storage is reserved for client edits
-	ErrBadPatch  = patch.ErrMalformed  // malformed patches; the error that wraps it gives the location
+	ErrNoRoom    = request.ErrNoRoom    // there is no such room
+	ErrExists    = request.ErrExists    // the room already exists
+	ErrDeleted   = request.ErrDeleted   // the room was deleted, and refuses joins for a while
+	ErrBanned    = request.ErrBanned    // the client is banned from the room
+	ErrChanged   = request.ErrChanged   // the document has a different timestamp
+	ErrKeyReused = request.ErrKeyReused // the idempotency key was used for another write
+	ErrManyKeys  = request.ErrManyKeys  // the room cannot remember another idempotency key yet
+	ErrTooLarge  = request.ErrTooLarge  // the change exceeds the room's size limit
+	ErrNoSpace   = request.ErrNoSpace   // the space left in storage is reserved for client edits
+	ErrBadPatch  = patch.ErrMalformed   // malformed patches; the error that wraps it gives the location
 )
 
 // ErrUpgrading means that nothing was done, because the request needs a newer release on all nodes.
-var ErrUpgrading = engine.ErrUpgrading
+var ErrUpgrading = request.ErrUpgrading
 
 // ErrDamaged is wrapped by the error of a call that needs a damaged or missing object of the archive.
 // Trying again does not help. Restoring or erasing the room does, as does `weft archive repair`. The error
 // of an attempt to create the room also wraps [ErrExists].
-var ErrDamaged = engine.ErrDamaged
+var ErrDamaged = request.ErrDamaged
 
 // Info describes a room. Its fields are:
 //

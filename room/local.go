@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -20,7 +21,7 @@ func (m *Manager) host() driver.Host {
 
 // ask sends a request to a room, loading the room if necessary. If the request may change the
 // room, ask returns only once the change is durable.
-func (m *Manager) ask(ctx context.Context, id string, r *engine.Request) (*engine.Answer, error) {
+func (m *Manager) ask(ctx context.Context, id string, r *request.Request) (*request.Answer, error) {
 	if storage, knows := m.config.Storage.(Spacious); knows && r.TakesSpace() && !storage.HasSpace(int64(len(r.Text))) {
 		return nil, ErrNoSpace
 	}
@@ -45,7 +46,7 @@ func (m *Manager) ask(ctx context.Context, id string, r *engine.Request) (*engin
 }
 
 // ask returns nil if the room is closed.
-func (r *Room) ask(q *engine.Request) (a *engine.Answer) {
+func (r *Room) ask(q *request.Request) (a *request.Answer) {
 	r.callbacks.Wait(r.manager.ctx.Done())
 	r.mu.Lock()
 	defer r.unlock()
@@ -55,14 +56,14 @@ func (r *Room) ask(q *engine.Request) (a *engine.Answer) {
 	r.answer = nil
 	r.applyLocked(&engine.Event{Kind: engine.Asked, Request: q, Now: Clock(time.Now())})
 	if r.answer == nil { // the engine panicked
-		return &engine.Answer{Refused: engine.RoomFailed}
+		return &request.Answer{Refused: request.RoomFailed}
 	}
 	return r.answer
 }
 
 // Info implements [Host].
 func (m *Manager) Info(ctx context.Context, id string) (Info, error) {
-	a, err := m.ask(ctx, id, &engine.Request{Kind: engine.AskInfo})
+	a, err := m.ask(ctx, id, &request.Request{Kind: request.AskInfo})
 	if err != nil {
 		return Info{}, err
 	}
@@ -77,7 +78,7 @@ func (m *Manager) Document(ctx context.Context, id string, keys ...string) (*Sna
 // Write implements [Host]. Like Create, Delete and Ban, it returns once the change is durable, and
 // may return [ErrNotSaved].
 func (m *Manager) Write(ctx context.Context, id string, w Write) (timestamp int64, err error) {
-	return m.host().Write(ctx, id, engine.Write(w))
+	return m.host().Write(ctx, id, request.Write(w))
 }
 
 // Say implements [Host].

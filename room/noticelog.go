@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // NoticeLog stores the notices of a [Manager]'s rooms and outlives the process. A notice is
@@ -55,7 +56,7 @@ func (c *Config) restore(id string, s *Snapshot, replayed []Change) *engine.Stat
 	for _, x := range sessions {
 		c.notice(id, state, engine.Event{Kind: engine.Leave, Session: x.ID, Cause: CauseNodeDied, Now: now})
 	}
-	c.notice(id, state, engine.Event{Kind: engine.Asked, Request: &engine.Request{Kind: engine.AskNotice}, Now: now})
+	c.notice(id, state, engine.Event{Kind: engine.Asked, Request: &request.Request{Kind: request.AskNotice}, Now: now})
 	return state
 }
 
@@ -93,7 +94,7 @@ func (r *Room) notifyChangesLocked() {
 		return
 	}
 	r.notifiedAt = time.Now()
-	_, _ = r.tryApply(&engine.Event{Kind: engine.Asked, Request: &engine.Request{Kind: engine.AskNotice}, Now: Clock(r.notifiedAt)}) // cannot fail
+	_, _ = r.tryApply(&engine.Event{Kind: engine.Asked, Request: &request.Request{Kind: request.AskNotice}, Now: Clock(r.notifiedAt)}) // cannot fail
 }
 
 // flushChangesLocked reports pending changes immediately because the room is closing.

@@ -3,8 +3,8 @@ package room
 import (
 	"context"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // Restorer is a [Host] that can put a room back to an earlier document. A [Manager] and a cluster node
@@ -32,7 +32,7 @@ type Restore struct {
 
 // Restore implements [Restorer].
 func (m *Manager) Restore(ctx context.Context, id string, r Restore) (Restored, error) {
-	return m.host().Restore(ctx, id, engine.Restore(r))
+	return m.host().Restore(ctx, id, request.Restore(r))
 }
 
 // Restored is the outcome of a restore. Its fields are:

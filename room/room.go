@@ -12,6 +12,8 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room/budget"
@@ -74,15 +76,15 @@ type Room struct {
 
 	saver       saver
 	callbacks   driver.Callbacks
-	answer      *engine.Answer // answer to the current request
-	noticeTimer *time.Timer    // fires the next document change notice; nil if none is pending
-	notifiedAt  time.Time      // time of the last document change notice
-	applied     time.Time      // when the last event was applied, if Spans is set
+	answer      *request.Answer // answer to the current request
+	noticeTimer *time.Timer     // fires the next document change notice; nil if none is pending
+	notifiedAt  time.Time       // time of the last document change notice
+	applied     time.Time       // when the last event was applied, if Spans is set
 }
 
 // subscriber is a session's connection state in a room.
 type subscriber struct {
-	driver.Subscriber[engine.Effect]
+	driver.Subscriber[output.Effect]
 	closed bool // the socket is closed; messages are dropped until it leaves
 	growth budget.Growth
 	gate   *gate // nil unless messages wait for the write-ahead log
@@ -224,7 +226,7 @@ func (r *Room) panickedLocked(session string, err error) {
 	}
 }
 
-func (r *Room) tryApply(e *engine.Event) (effects []engine.Effect, err error) {
+func (r *Room) tryApply(e *engine.Event) (effects []output.Effect, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			// Omit the panic value: it may quote the document.

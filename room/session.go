@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/trace"
 )
@@ -112,7 +113,7 @@ func (s *localSession) Regrant(g Grant) bool {
 }
 
 // Tell applies a request.
-func (s *localSession) Tell(q *engine.Request) { s.room.ask(q) }
+func (s *localSession) Tell(q *request.Request) { s.room.ask(q) }
 
 // Refuse closes the session's socket, unless the session has left.
 func (s *localSession) Refuse(c protocol.Close) {

@@ -3,11 +3,11 @@ package room
 import (
 	"fmt"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/output"
 )
 
 // effectsOf returns effects as text, so they can be compared and decoded after the next Apply.
-func effectsOf(effects []engine.Effect) (list []string) {
+func effectsOf(effects []output.Effect) (list []string) {
 	for _, e := range effects {
 		switch {
 		case e.Close != nil:

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
@@ -41,7 +41,7 @@ type Link[W any] interface {
 
 type pendingDiff[W comparable] struct {
 	room    string
-	diff    *engine.Diff
+	diff    *output.Diff
 	first   W
 	waiters map[W]bool // guarded by Diffs.mu
 	cancel  context.CancelFunc
@@ -50,7 +50,7 @@ type pendingDiff[W comparable] struct {
 // Want schedules a diff for a recipient, in place of any that it is waiting for in that room. If that
 // starts a build, Want returns a channel that is closed once the diff is sent or abandoned. It is
 // abandoned when ctx ends or no one waits for it any more.
-func (d *Diffs[W]) Want(ctx context.Context, room string, diff *engine.Diff, who W) (over <-chan struct{}) {
+func (d *Diffs[W]) Want(ctx context.Context, room string, diff *output.Diff, who W) (over <-chan struct{}) {
 	d.Cancel(room, who)
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -38,7 +38,7 @@ func TestDiffIsNotBuiltForASessionThatHasLeft(t *testing.T) {
 		var tasks sync.WaitGroup
 		var sent atomic.Bool
 		d := Diffs[string]{CPU: cpu, Go: tasks.Go, Send: func(string, []string, protocol.Frame) { sent.Store(true) }}
-		over := d.Want(t.Context(), "r", engine.WholeDiff(new(document.Snapshot)), "a")
+		over := d.Want(t.Context(), "r", output.WholeDiff(new(document.Snapshot)), "a")
 		synctest.Wait()
 		d.Cancel("r", "a")
 		<-over
@@ -55,7 +55,7 @@ func TestSlowRecipientsDelayOnlyThemselves(t *testing.T) {
 		var tasks sync.WaitGroup
 		link, sent := slowLink{make(chan struct{})}, make(chan []string)
 		d := Diffs[string]{CPU: cpu, Go: tasks.Go, Link: link, Send: func(_ string, to []string, _ protocol.Frame) { sent <- to }}
-		diff := engine.WholeDiff(new(document.Snapshot))
+		diff := output.WholeDiff(new(document.Snapshot))
 		for _, who := range []string{"slow 1", "fast 1", "slow 2", "fast 2"} {
 			d.Want(t.Context(), "r", diff, who)
 		}

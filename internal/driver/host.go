@@ -12,6 +12,7 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/journal"
@@ -22,7 +23,7 @@ import (
 // The interfaces state their contracts.
 type Host struct {
 	// Ask sends a request to a room. If the room refuses it, Ask returns both the answer and its Err.
-	Ask    func(ctx context.Context, room string, r *engine.Request) (*engine.Answer, error)
+	Ask    func(ctx context.Context, room string, r *request.Request) (*request.Answer, error)
 	Limits protocol.Limits
 	// Storage may be a [Salvager].
 	Storage any
@@ -47,7 +48,7 @@ func WithUser(ctx context.Context, user string) context.Context {
 	return context.WithValue(ctx, userKey{}, user)
 }
 
-// WithMissing returns a context under which a write stores its [engine.Answer.Missing].
+// WithMissing returns a context under which a write stores its [request.Answer.Missing].
 func WithMissing(ctx context.Context, to *meta.Positions) context.Context {
 	return context.WithValue(ctx, missingKey{}, to)
 }
@@ -55,7 +56,7 @@ func WithMissing(ctx context.Context, to *meta.Positions) context.Context {
 var errBadUser = fmt.Errorf("the subject on whose behalf a room is changed must be UTF-8 of at most %d bytes", protocol.MaxID)
 
 // send sends a request with the context's subject and user.
-func (h Host) send(ctx context.Context, room string, r *engine.Request) (*engine.Answer, error) {
+func (h Host) send(ctx context.Context, room string, r *request.Request) (*request.Answer, error) {
 	if !r.Kind.Reads() {
 		r.Subject, _ = ctx.Value(subjectKey{}).(string)
 		r.User, _ = ctx.Value(userKey{}).(string)
@@ -71,7 +72,7 @@ func (h Host) send(ctx context.Context, room string, r *engine.Request) (*engine
 		}
 	}
 	a, err := h.Ask(ctx, room, r)
-	if errors.Is(err, engine.ErrDamaged) {
+	if errors.Is(err, request.ErrDamaged) {
 		a, err = h.overDamage(ctx, room, r, err)
 	}
 	if err == nil {
@@ -81,26 +82,26 @@ func (h Host) send(ctx context.Context, room string, r *engine.Request) (*engine
 }
 
 // ask sends a request, unless making it failed with err. After an error the answer is empty.
-func (h Host) ask(ctx context.Context, room string, r *engine.Request, err error) (*engine.Answer, error) {
-	var a *engine.Answer
+func (h Host) ask(ctx context.Context, room string, r *request.Request, err error) (*request.Answer, error) {
+	var a *request.Answer
 	if err == nil {
 		a, err = h.send(ctx, room, r)
 	}
 	if err != nil {
-		return new(engine.Answer), err
+		return new(request.Answer), err
 	}
 	return a, nil
 }
 
 // Document reads a document.
 func (h Host) Document(ctx context.Context, room string, keys []string) (*document.Snapshot, error) {
-	a, err := h.ask(ctx, room, engine.NewRead(keys), nil)
+	a, err := h.ask(ctx, room, request.NewRead(keys), nil)
 	return a.Snapshot, err
 }
 
 // Write changes a document.
-func (h Host) Write(ctx context.Context, room string, w engine.Write) (timestamp int64, err error) {
-	r, err := engine.NewWrite(w, h.Limits)
+func (h Host) Write(ctx context.Context, room string, w request.Write) (timestamp int64, err error) {
+	r, err := request.NewWrite(w, h.Limits)
 	a, err := h.ask(ctx, room, r, err)
 	if to, ok := ctx.Value(missingKey{}).(*meta.Positions); ok {
 		*to = a.Missing
@@ -110,42 +111,42 @@ func (h Host) Write(ctx context.Context, room string, w engine.Write) (timestamp
 
 // Say broadcasts an event.
 func (h Host) Say(ctx context.Context, room string, event json.RawMessage) error {
-	r, err := engine.NewSay(event)
+	r, err := request.NewSay(event)
 	_, err = h.ask(ctx, room, r, err)
 	return err
 }
 
 // Create creates a room.
 func (h Host) Create(ctx context.Context, room string, s *document.Snapshot) (meta.Info, error) {
-	r, err := engine.NewCreate(s)
+	r, err := request.NewCreate(s)
 	a, err := h.ask(ctx, room, r, err)
 	return a.Info, err
 }
 
 // Delete deletes a room.
 func (h Host) Delete(ctx context.Context, room string, closedFor time.Duration) error {
-	_, err := h.send(ctx, room, engine.NewDelete(closedFor))
+	_, err := h.send(ctx, room, request.NewDelete(closedFor))
 	return err
 }
 
 // CreateGuarded is Create with a guard.
-func (h Host) CreateGuarded(ctx context.Context, room string, s *document.Snapshot, g engine.Guard) (meta.Info, error) {
-	r, err := engine.NewGuardedCreate(s, g)
+func (h Host) CreateGuarded(ctx context.Context, room string, s *document.Snapshot, g request.Guard) (meta.Info, error) {
+	r, err := request.NewGuardedCreate(s, g)
 	if err != nil {
 		return meta.Info{}, err
 	}
-	return engine.GuardedOutcome(h.send(ctx, room, r))
+	return request.GuardedOutcome(h.send(ctx, room, r))
 }
 
 // DeleteGuarded is Delete with a guard.
-func (h Host) DeleteGuarded(ctx context.Context, room string, closedFor time.Duration, g engine.Guard) error {
-	_, err := engine.GuardedOutcome(h.send(ctx, room, engine.NewGuardedDelete(closedFor, g)))
+func (h Host) DeleteGuarded(ctx context.Context, room string, closedFor time.Duration, g request.Guard) error {
+	_, err := request.GuardedOutcome(h.send(ctx, room, request.NewGuardedDelete(closedFor, g)))
 	return err
 }
 
 // Restore puts a room back to an earlier document.
-func (h Host) Restore(ctx context.Context, room string, to engine.Restore) (meta.Restored, error) {
-	r, err := engine.NewRestore(to)
+func (h Host) Restore(ctx context.Context, room string, to request.Restore) (meta.Restored, error) {
+	r, err := request.NewRestore(to)
 	if err != nil {
 		return meta.Restored{}, err
 	}
@@ -153,8 +154,8 @@ func (h Host) Restore(ctx context.Context, room string, to engine.Restore) (meta
 	return done, err
 }
 
-// Replace sends a restore or a revert. skipped is [engine.Answer.Skipped].
-func (h Host) Replace(ctx context.Context, room string, r *engine.Request) (done meta.Restored, skipped []string, err error) {
+// Replace sends a restore or a revert. skipped is [request.Answer.Skipped].
+func (h Host) Replace(ctx context.Context, room string, r *request.Request) (done meta.Restored, skipped []string, err error) {
 	a, err := h.ask(ctx, room, r, nil)
 	if err == nil {
 		done, err = a.Outcome()
@@ -164,8 +165,8 @@ func (h Host) Replace(ctx context.Context, room string, r *engine.Request) (done
 
 // Recall returns the outcome of the restore or revert that had a key, or nil if the room remembers none.
 func (h Host) Recall(ctx context.Context, room, key, body string) (*meta.Restored, error) {
-	a, err := h.ask(ctx, room, engine.NewRecall(key, body), nil)
-	if errors.Is(err, engine.ErrNoRoom) {
+	a, err := h.ask(ctx, room, request.NewRecall(key, body), nil)
+	if errors.Is(err, request.ErrNoRoom) {
 		return nil, nil
 	}
 	return a.Restored, err
@@ -173,12 +174,12 @@ func (h Host) Recall(ctx context.Context, room, key, body string) (*meta.Restore
 
 // Export reads all that is stored for a room.
 //
-// In a cluster that is being upgraded, the room's owner may not know [engine.Request.Whole]. It then
+// In a cluster that is being upgraded, the room's owner may not know [request.Request.Whole]. It then
 // answers as to any read: with no record, or with a refusal that has no detail.
 func (h Host) Export(ctx context.Context, room string) (*document.Snapshot, error) {
-	a, err := h.send(ctx, room, &engine.Request{Kind: engine.AskRead, Whole: true})
-	if errors.Is(err, engine.ErrNoRoom) && a.Detail == "" {
-		return nil, fmt.Errorf("%w, and such nodes cannot export a deleted room", engine.ErrUpgrading)
+	a, err := h.send(ctx, room, &request.Request{Kind: request.AskRead, Whole: true})
+	if errors.Is(err, request.ErrNoRoom) && a.Detail == "" {
+		return nil, fmt.Errorf("%w, and such nodes cannot export a deleted room", request.ErrUpgrading)
 	}
 	if err != nil {
 		return nil, err
@@ -223,8 +224,8 @@ var ErrNoSession = errors.New("no such session")
 func NoSession(id string) error { return fmt.Errorf("%w: %s", ErrNoSession, id) }
 
 // Erase asks a room to erase itself, and describes it afterwards.
-func (h Host) Erase(ctx context.Context, room string, closedFor time.Duration, g engine.Guard) (meta.Info, error) {
-	r := engine.NewGuardedDelete(closedFor, g)
-	r.Kind = engine.AskErase
-	return engine.GuardedOutcome(h.send(ctx, room, r))
+func (h Host) Erase(ctx context.Context, room string, closedFor time.Duration, g request.Guard) (meta.Info, error) {
+	r := request.NewGuardedDelete(closedFor, g)
+	r.Kind = request.AskErase
+	return request.GuardedOutcome(h.send(ctx, room, r))
 }

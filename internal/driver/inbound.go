@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/journal"
@@ -65,7 +66,7 @@ type InboundSession interface {
 
 // Teller is an [InboundSession] that can send its room a request whose answer is of no interest. It is an
 // interface of its own because embedders may implement the other.
-type Teller interface{ Tell(r *engine.Request) }
+type Teller interface{ Tell(r *request.Request) }
 
 // RemoteSession is an [InboundSession] whose room may be on another node, so that its Info may lag.
 type RemoteSession interface {

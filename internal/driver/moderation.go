@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/near"
 	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/internal/rules"
@@ -19,7 +19,7 @@ import (
 
 // Ban bans a client or lifts its ban.
 func (h Host) Ban(ctx context.Context, room, client string, d time.Duration, reason string) error {
-	_, err := h.send(ctx, room, engine.NewBan(client, d, reason))
+	_, err := h.send(ctx, room, request.NewBan(client, d, reason))
 	return err
 }
 
@@ -31,8 +31,8 @@ func (h Host) Bans(ctx context.Context, room string) ([]meta.Ban, error) {
 
 // Measures lists a room's measures. A room that does not exist can have some.
 func (h Host) Measures(ctx context.Context, room string) ([]meta.Measure, error) {
-	a, err := h.send(ctx, room, &engine.Request{Kind: engine.AskBans})
-	if a == nil || err != nil && !errors.Is(err, engine.ErrNoRoom) {
+	a, err := h.send(ctx, room, &request.Request{Kind: request.AskBans})
+	if a == nil || err != nil && !errors.Is(err, request.ErrNoRoom) {
 		return nil, err
 	}
 	return meta.Measures(meta.Record{Bans: a.Bans, Subjects: a.Subjects}, 0), nil
@@ -49,7 +49,7 @@ func (h Host) Moderate(ctx context.Context, room string, m meta.Measure, d time.
 	if m.Client != "" {
 		return h.Ban(ctx, room, m.Client, d, m.Reason)
 	}
-	_, err := engine.GuardedOutcome(h.send(ctx, room, engine.NewModerate(m, d)))
+	_, err := request.GuardedOutcome(h.send(ctx, room, request.NewModerate(m, d)))
 	return err
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -64,7 +65,7 @@ func TestFieldOfASessionIsNoInternalMark(t *testing.T) {
 }
 
 func TestBackendsPatchesBringNoInternalMember(t *testing.T) {
-	if _, err := engine.NewWrite(engine.Write{Patches: []byte(`[{"e/c":{}}],"weft:tell":[{"e/c":{}}]`)}, protocol.Limits{}); err == nil {
+	if _, err := request.NewWrite(request.Write{Patches: []byte(`[{"e/c":{}}],"weft:tell":[{"e/c":{}}]`)}, protocol.Limits{}); err == nil {
 		t.Error("the write is accepted")
 	}
 }

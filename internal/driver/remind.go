@@ -3,12 +3,12 @@ package driver
 import (
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// remindAfter is when a page that has returned with offline edits is corrected once more; see [engine.AskRemind].
+// remindAfter is when a page that has returned with offline edits is corrected once more; see [request.AskRemind].
 const remindAfter = time.Second
 
 // reminder is a session's timer for that correction. A page reconnects and answers a resync once for each session.
@@ -24,7 +24,7 @@ func (r *reminder) note(s InboundSession, m *protocol.Message) {
 		_, session, _ := s.Describe()
 		if room, ok := s.(Teller); ok {
 			r.timer = time.AfterFunc(remindAfter, func() {
-				s.Go(func() { room.Tell(&engine.Request{Kind: engine.AskRemind, Client: session}) })
+				s.Go(func() { room.Tell(&request.Request{Kind: request.AskRemind, Client: session}) })
 			})
 		}
 	case r.timer != nil && !r.answered && patch.AnswersResync(m):

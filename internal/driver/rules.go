@@ -6,10 +6,10 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -59,22 +59,22 @@ func WithRepairs(ctx context.Context) (context.Context, *rules.List) {
 
 // obey checks the values that a request brings, and repairs them unless they are to be refused. It returns
 // what it has repaired.
-func (h Host) obey(ctx context.Context, room string, r *engine.Request, set *rules.Set) (repaired []rules.Violation, err error) {
+func (h Host) obey(ctx context.Context, room string, r *request.Request, set *rules.Set) (repaired []rules.Violation, err error) {
 	text, refuses := r.Text, false
 	var found []rules.Violation
 	switch kind := r.Kind.Unguarded(); {
 	case len(text) == 0 || r.Cures:
-	case kind == engine.AskWrite:
+	case kind == request.AskWrite:
 		found, refuses = policy.InspectPatches(text, set), true
-	case kind == engine.AskRevert:
+	case kind == request.AskRevert:
 		text, found = policy.SanitizePlan(text, set)
-	case kind == engine.AskCreate || kind == engine.AskRestore:
+	case kind == request.AskCreate || kind == request.AskRestore:
 		s, bad := document.ParseSnapshot(text)
 		if bad != nil {
 			break // the room refuses it
 		}
 		repair := policy.NewRepair(s, set, r.Keys == nil && !r.OnlyDeleted)
-		if found, refuses = repair.Found, kind == engine.AskCreate && ctx.Value(repairsKey{}) == nil; found != nil {
+		if found, refuses = repair.Found, kind == request.AskCreate && ctx.Value(repairsKey{}) == nil; found != nil {
 			text, err = repair.Snapshot().MarshalJSON()
 		}
 	}
@@ -94,7 +94,7 @@ func (h Host) obey(ctx context.Context, room string, r *engine.Request, set *rul
 }
 
 // listRepairs adds what was repaired before a request, and by its room, to the context's list.
-func listRepairs(ctx context.Context, before []rules.Violation, a *engine.Answer) {
+func listRepairs(ctx context.Context, before []rules.Violation, a *request.Answer) {
 	if list, ok := ctx.Value(repairsKey{}).(*rules.List); ok {
 		list.Add(before, 0)
 		list.Add(a.Violations.Items, a.Violations.More)
@@ -129,11 +129,11 @@ func (h Host) Check(ctx context.Context, room string, repair bool) (c Checked, e
 		if c.Add(r.Found, 0); !repair || r.Found == nil {
 			return c, nil
 		}
-		var a *engine.Answer
-		if a, err = h.send(ctx, room, engine.NewRepair(r)); err == nil {
+		var a *request.Answer
+		if a, err = h.send(ctx, room, request.NewRepair(r)); err == nil {
 			c.Timestamp, c.Repaired = a.Info.Timestamp, true
 		}
-		if !errors.Is(err, engine.ErrChanged) {
+		if !errors.Is(err, request.ErrChanged) {
 			break
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/output"
 )
 
 // With a TTL, a new client does not receive old tombstones. A returning client does, no matter how
@@ -87,8 +88,8 @@ func TestAllTombstonesAreSentByDefault(t *testing.T) {
 // A new client is spared old tombstones. One that needs them must not be given its diff.
 func TestDiffsWithOtherTombstonesAreNotShared(t *testing.T) {
 	s := new(document.Snapshot)
-	spared, whole := &Diff{snapshot: s, catchUp: catchUp{Missed: document.Missed{Expired: 1}}}, &Diff{snapshot: s}
-	if spared.Same(whole) || !whole.Same(&Diff{snapshot: s}) {
+	spared, whole := output.CatchUpDiff(s, output.CatchUp{Missed: document.Missed{Expired: 1}}), diffSince(s, 0)
+	if spared.Same(whole) || !whole.Same(diffSince(s, 0)) {
 		t.Error("only diffs that leave out the same tombstones are the same")
 	}
 }

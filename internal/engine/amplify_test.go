@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -79,7 +80,7 @@ func (x *sent) check() {
 	x.join++
 	id := fmt.Sprint("joins", x.join)
 	delivered := 0
-	deliver := func(effects []Effect) {
+	deliver := func(effects []output.Effect) {
 		for _, e := range effects {
 			if e.Diff != nil {
 				e.Frame = e.Diff.Frame()

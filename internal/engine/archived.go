@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// recover carries out an [AskRecover]: the archive has a state of the room with changes that the room has lost.
+// recover carries out an [request.AskRecover]: the archive has a state of the room with changes that the room has lost.
 func (c *call) recover() {
 	snapshot := c.snapshot()
 	if snapshot == nil {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rules"
 )
 
@@ -12,8 +13,8 @@ func TestRecoverKeepsWhatWasWrittenWhole(t *testing.T) {
 	const singleton = `"SINGLETON/s":{"x":0,"y":0}`
 	createAnew := func(state string) func(*story) {
 		return func(s *story) {
-			s.ask(NewDelete(0))
-			s.ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":0,"state":` + state + `}`)})
+			s.ask(request.NewDelete(0))
+			s.ask(&request.Request{Kind: request.AskCreate, Text: []byte(`{"timestamp":0,"state":` + state + `}`)})
 		}
 	}
 	rewrite := func(s *story) { s.write(`{"a":{"_exists":true,"x":1,"y":0}}`) }
@@ -31,7 +32,7 @@ func TestRecoverKeepsWhatWasWrittenWhole(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			original := tell(t, first)
 			c.lost(original)
-			r, err := NewRecover(original.state.doc.Snapshot())
+			r, err := request.NewRecover(original.state.doc.Snapshot())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -53,7 +54,7 @@ func TestRecoverKeepsWhatWasWrittenWhole(t *testing.T) {
 func TestRecoveryThatRemovesAFieldBreaksItsCycle(t *testing.T) {
 	original := tell(t, frames)
 	original.restore(`{"a/b":{"_exists":true,"parent":"b"},"b/b":{"_exists":true,"at":[100,100]}}`)
-	r, err := NewRecover(original.state.doc.Snapshot())
+	r, err := request.NewRecover(original.state.doc.Snapshot())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -35,7 +36,7 @@ func (r *authorsRoom) edit(subject, client string, permission Permission) {
 
 func (r *authorsRoom) report() meta.Authors {
 	r.t.Helper()
-	list := noticed(r.s, Event{Kind: Asked, Request: &Request{Kind: AskNotice}, Now: 1})
+	list := noticed(r.s, Event{Kind: Asked, Request: &request.Request{Kind: request.AskNotice}, Now: 1})
 	if len(list) != 1 || list[0].Authors == nil {
 		r.t.Fatalf("the room reported %+v", list)
 	}
@@ -54,10 +55,10 @@ func TestChangeNoticeNamesItsAuthors(t *testing.T) {
 	r.edit("ada", "tab-1", ReadWrite)
 	r.edit("", "guest-1", ReadWrite)
 	r.edit("", "guest-2", ReadWrite)
-	r.s.Apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Subject: "key", User: "bob", Text: []byte(`[{"k/N":{"x":1}}]`)}, Now: 1})
+	r.s.Apply(Event{Kind: Asked, Request: &request.Request{Kind: request.AskWrite, Subject: "key", User: "bob", Text: []byte(`[{"k/N":{"x":1}}]`)}, Now: 1})
 	r.edit("ada", "tab-2", ReadWrite)
 	r.edit("viewer", "tab-3", ReadOnly)
-	r.s.Apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Subject: "refused", If: new(int64(1)), Text: []byte(`[{"k/N":{"x":2}}]`)}, Now: 1})
+	r.s.Apply(Event{Kind: Asked, Request: &request.Request{Kind: request.AskWrite, Subject: "refused", If: new(int64(1)), Text: []byte(`[{"k/N":{"x":2}}]`)}, Now: 1})
 	r.want(meta.Authors{List: []meta.Author{{Subject: "ada", Client: "tab-2"}, {Subject: "key", User: "bob", Client: "server"}, {Client: "guest-2"}, {Client: "guest-1"}}})
 	r.edit("cleo", "tab-4", ReadWrite)
 	r.want(meta.Authors{List: []meta.Author{{Subject: "cleo", Client: "tab-4"}}})

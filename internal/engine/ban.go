@@ -3,6 +3,7 @@ package engine
 import (
 	"strings"
 
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -41,7 +42,7 @@ func banClose(reason string) protocol.Close {
 	return protocol.PolicyViolation(reason)
 }
 
-// Barred returns the error for a client that may not join a room: [ErrDeleted] or [ErrBanned],
+// Barred returns the error for a client that may not join a room: [request.ErrDeleted] or [request.ErrBanned],
 // depending on how its session was closed. The error's CloseSocket method tells the socket handler
 // how to close the socket.
 func Barred(why protocol.Close) error { return &barred{why} }
@@ -52,14 +53,14 @@ func (b *barred) CloseSocket() protocol.Close { return b.why }
 
 func (b *barred) Unwrap() error {
 	if b.why == protocol.CloseRoomDeleted {
-		return ErrDeleted
+		return request.ErrDeleted
 	}
-	return ErrBanned
+	return request.ErrBanned
 }
 
 func (b *barred) Error() string {
-	if err := b.Unwrap(); err == ErrDeleted { //nolint:errorlint // it is never wrapped here
+	if err := b.Unwrap(); err == request.ErrDeleted { //nolint:errorlint // it is never wrapped here
 		return err.Error()
 	}
-	return ErrBanned.Error() + ": " + b.why.Reason
+	return request.ErrBanned.Error() + ": " + b.why.Reason
 }

@@ -3,14 +3,16 @@ package engine
 import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // call is a backend's request while the room carries it out.
 type call struct {
-	*Request
-	answer   *Answer
+	*request.Request
+	answer   *request.Answer
 	repeated bool // the answer is that of an earlier request with the same idempotency key
 
 	room   *State
@@ -21,16 +23,16 @@ type call struct {
 
 // ask carries out a request. The answer describes the room after the request.
 func (s *State) ask(e *Event) {
-	c := &call{Request: e.Request, answer: new(Answer), room: s, doc: s.doc, limits: s.limits, now: s.now}
+	c := &call{Request: e.Request, answer: new(request.Answer), room: s, doc: s.doc, limits: s.limits, now: s.now}
 	c.dispatch()
-	if c.answer.Bans = inEffect(meta.Record{Bans: s.doc.Record().Bans}, s.now).Bans; c.Kind == AskBans {
+	if c.answer.Bans = inEffect(meta.Record{Bans: s.doc.Record().Bans}, s.now).Bans; c.Kind == request.AskBans {
 		c.answer.Subjects = inEffect(s.doc.Record(), s.now).Subjects
 	}
 	if !c.repeated {
 		c.answer.Info = s.info()
 	}
 	s.end(e, nil)
-	s.out = append(s.out, Effect{Answer: c.answer})
+	s.out.Add(output.Effect{Answer: c.answer})
 }
 
 func (c *call) dispatch() {
@@ -40,48 +42,48 @@ func (c *call) dispatch() {
 	}
 	c.answer.Guarded = kind != c.Kind
 	switch exists := c.room.exists(); {
-	case !c.limits.has(withHistory) && (kind == AskErase || kind == AskRecover || kind == AskArchive || c.Past != nil):
+	case !c.limits.has(withHistory) && (kind == request.AskErase || kind == request.AskRecover || kind == request.AskArchive || c.Past != nil):
 		c.refuse("upgrading", "")
-	case kind == AskArchive:
-	case kind == AskRemind:
+	case kind == request.AskArchive:
+	case kind == request.AskRemind:
 		if x := c.room.roster.sessions[c.Client]; x != nil {
 			x.remind()
 		}
-	case kind == AskRecover:
+	case kind == request.AskRecover:
 		c.recover()
 	case (exists || c.limits.has(withGuards)) && c.answerRetry():
-	case kind == AskCreate && exists:
+	case kind == request.AskCreate && exists:
 		c.refuse("exists", "")
-	case kind == AskCreate:
+	case kind == request.AskCreate:
 		c.guard(c.create)
-	case kind == AskBan:
+	case kind == request.AskBan:
 		c.impose(meta.Measure{Client: c.Client, Ban: true, Until: c.now + c.For, Reason: c.Reason})
-	case kind == AskModerate:
+	case kind == request.AskModerate:
 		c.moderate()
-	case kind == AskRead && c.Whole:
+	case kind == request.AskRead && c.Whole:
 		c.export()
-	case c.Kind == AskErase && (exists || c.doc.Timestamp() > 0):
+	case c.Kind == request.AskErase && (exists || c.doc.Timestamp() > 0):
 		c.guard(func() { c.erase(new(document.Snapshot), c.now+c.For) })
 	case c.Past != nil:
 		c.fromHistory()
 	case !exists:
 		c.refuse("no room", "")
-	case kind == AskWrite && c.Cures && c.limits.has(withRules):
+	case kind == request.AskWrite && c.Cures && c.limits.has(withRules):
 		c.guard(c.repair)
-	case kind == AskWrite:
+	case kind == request.AskWrite:
 		c.guard(func() { c.write(&write{client: c.Client, author: c.User}, c.Text) })
-	case kind == AskRestore && c.limits.has(withHistory):
+	case kind == request.AskRestore && c.limits.has(withHistory):
 		c.guard(c.restore)
-	case kind == AskSay:
-		c.room.out.broadcast("", protocol.Event(c.Text))
-	case kind == AskDelete:
+	case kind == request.AskSay:
+		c.room.out.Broadcast("", protocol.Event(c.Text))
+	case kind == request.AskDelete:
 		c.guard(func() { c.delete(c.now + c.For) })
-	case kind == AskRead:
+	case kind == request.AskRead:
 		c.answer.Snapshot = c.doc.Only(c.Keys)
 	}
 }
 
-// refuse fails the request. reason is a key of [refusals], or breaksRules.
+// refuse fails the request. reason is one that [request.Answer.Err] knows.
 func (c *call) refuse(reason, detail string) { c.answer.Refused, c.answer.Detail = reason, detail }
 
 // snapshot parses the request's text. If that fails, it refuses the request and returns nil.
@@ -111,7 +113,7 @@ func (c *call) write(w *write, patches []byte) bool {
 	}
 	switch {
 	case !accepted && c.answer.Violations.Items != nil && !w.restores:
-		c.refuse(breaksRules, w.refusal.Reason)
+		c.refuse(request.BreaksRules, w.refusal.Reason)
 	case !accepted:
 		c.refuse("too large", w.refusal.Reason)
 	case !w.DryRun:
@@ -120,7 +122,7 @@ func (c *call) write(w *write, patches []byte) bool {
 	return accepted
 }
 
-// missingEntries returns [Answer.Missing] for a list that is about to be applied. An update creates a singleton.
+// missingEntries returns [request.Answer.Missing] for a list that is about to be applied. An update creates a singleton.
 func missingEntries(d *document.Document, l *protocol.List) meta.Positions {
 	var missing []int
 	exists, n := map[string]bool{}, 0 // after the earlier patches of the list
@@ -146,14 +148,14 @@ func (c *call) repair() {
 	record := c.doc.Record()
 	record.Cured = c.doc.Timestamp()
 	c.doc.SetRecord(record)
-	broadcast := s.out
-	s.out = nil
+	broadcast := s.out.Effects
+	s.out.Effects = nil
 	for _, x := range s.roster.sorted() {
 		if !IsHidden(x.id) {
 			x.sendDocument()
 		}
 	}
-	s.out = append(s.out, broadcast...)
+	s.out.Effects = append(s.out.Effects, broadcast...)
 }
 
 // export answers a read of the whole room. The record is never empty; see driver.Export.

@@ -1,11 +1,10 @@
 package engine
 
 import (
-	"slices"
-
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
+	"github.com/weftsync/weft/internal/engine/reword"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -16,10 +15,10 @@ func (w *write) check() {
 	d, l, x := w.room.doc, w.room.limits, w.session
 	if w.From(patch.OwnEdit) {
 		if l.has(withHistory) {
-			x.erasure.filter(d, &w.Write)
+			x.erasure.Filter(d, &w.Write)
 		}
 		if l.has(withRules) && len(w.Correct.Patches) > 0 {
-			adoptRefusedFields(d, &w.Write)
+			reword.AdoptRefusedFields(d, &w.Write, w.mayCopy)
 		}
 		if l.has(withResyncMerge) {
 			x.resync = x.resync.WithEdits(d, &w.Document, !l.has(withOwnEditsApart))
@@ -27,10 +26,10 @@ func (w *write) check() {
 	}
 	if l.has(withRewording) && !w.ReadOnly {
 		if !w.repairs {
-			keepSingletons(d, &w.Write)
+			reword.KeepSingletons(d, &w.Write, w.mayCopy)
 		}
 		if w.From(patch.Backend) {
-			partsAsUpdates(d, &w.Write)
+			reword.PartsAsUpdates(d, &w.Write)
 		}
 	}
 	if !x.viewOrNil().Prepare(&w.Write) {
@@ -40,10 +39,16 @@ func (w *write) check() {
 		w.enforceRules()
 	}
 	if l.rules != nil && !l.rules.Report && l.has(withPlainWrites) && !w.ReadOnly {
-		if expandDeltasOnObjects(d, &w.Document); w.From(patch.OwnEdit) {
-			clientPartsAsUpdates(d, &w.Write)
+		reword.ExpandDeltasOnObjects(d, &w.Document, w.mayCopy)
+		if w.From(patch.OwnEdit) {
+			reword.ClientPartsAsUpdates(d, &w.Write, w.mayCopy)
 		}
 	}
+}
+
+// mayCopy is the write's [reword.Budget].
+func (w *write) mayCopy(size int) bool {
+	return !w.room.limits.has(withCopyBudget) || w.room.out.Budget.Copy(size)
 }
 
 // enforceRules asks package policy for a verdict, and carries it out. A backend's new write fails as a whole, because
@@ -106,38 +111,4 @@ func (w *write) noteRefusal(r *policy.Refusal, leftOut bool) {
 	} else if r.Whole && w.From(patch.OwnEdit) && w.room.limits.has(withOwnEditsApart) { // an entity too many
 		w.session.resync = w.session.resync.WithForbidden(&protocol.ComponentPatch{Key: r.Key, Exists: protocol.Creates})
 	}
-}
-
-// adoptRefusedFields handles the fields that the client's own node has left out because their values break the
-// rules. It moves them from the message's list of corrections to w.CorrectFields. Other clients would reset such a
-// field if a whole component lacked it, so a whole component gets the document's value instead.
-func adoptRefusedFields(d *document.Document, w *patch.Write) {
-	refused := map[string][]protocol.Field{}
-	for _, p := range patch.Entries(&w.Correct) {
-		if len(p.Fields) > 1 && string(p.Fields[0].Name) == string(rules.OnlyFields.Name) {
-			w.CorrectFields = append(w.CorrectFields, protocol.ComponentPatch{Key: p.Key, Fields: p.Fields[1:]})
-			refused[string(p.Key)], p.Key = p.Fields[1:], nil
-		}
-	}
-	if len(refused) == 0 {
-		return
-	}
-	patch.Omit(&w.Correct, func(p protocol.ComponentPatch) bool { return p.Key == nil })
-	for _, p := range patch.Entries(&w.Document) {
-		c, fields := d.Live(p.Key), refused[string(p.Key)]
-		if c == nil || p.Exists != protocol.Creates || fields == nil {
-			continue
-		}
-		has := map[string]bool{}
-		for _, f := range p.Fields {
-			has[string(f.Name)] = true
-		}
-		for _, f := range fields {
-			if v := d.Value(c, f.Name); !has[string(f.Name)] && !v.IsZero() && v.Len() <= maxCopied {
-				p.Fields = append(slices.Clip(p.Fields), protocol.Field{Name: f.Name, Value: v.AppendJSON(nil)})
-			}
-		}
-		delete(refused, string(p.Key))
-	}
-	patch.Reencode(&w.Document)
 }

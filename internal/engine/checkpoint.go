@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/resync"
+	"github.com/weftsync/weft/internal/engine/reword"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -52,7 +53,7 @@ type LaterState struct {
 	// Whole lists the keys that the session is sent whole after its next patch, as canonical JSON
 	// strings.
 	Whole []string `json:"whole,omitempty"`
-	// Void holds hashes of the keys that are dropped from the session's next patch; see [erasureFilter].
+	// Void holds hashes of the keys that are dropped from the session's next patch; see [reword.ErasureFilter].
 	Void []uint64 `json:"void,omitempty"`
 	// Predates means that the session's client was last here before the room was erased.
 	Predates bool `json:"predates,omitempty"`
@@ -96,7 +97,7 @@ func (x *session) checkpoint(presence []byte) SessionState {
 		ID: x.id, Client: x.client.id, Grant: x.ownGrant(), Presence: presence,
 		ExcessBytes: x.excessBytes, Suppressed: x.suppressed, Stale: view.Stale,
 		Later: LaterState{
-			Subject: x.subject, Role: x.own.Role, Measure: x.measure, Resync: (*Resync)(x.resync), Void: x.erasure.toDrop, Predates: x.erasure.predates,
+			Subject: x.subject, Role: x.own.Role, Measure: x.measure, Resync: (*Resync)(x.resync), Void: x.erasure.ToDrop, Predates: x.erasure.Predates,
 			Holds: view.Selection, Whole: view.Pending, WholeAll: view.PendingAll, Seen: view.FlushedUpto, Heard: view.FlushedAt,
 		},
 	}
@@ -121,7 +122,7 @@ func RestoreState(snapshot *document.Snapshot, sessions []SessionState, limits L
 		if x.halted = later.Halted; later.Module {
 			x.becomeModule()
 		}
-		x.resync, x.erasure = (*resync.Pending)(later.Resync), erasureFilter{predates: later.Predates, toDrop: later.Void}
+		x.resync, x.erasure = (*resync.Pending)(later.Resync), reword.ErasureFilter{Predates: later.Predates, ToDrop: later.Void}
 		x.view.Restore(clientview.Checkpoint{
 			Selection: later.Holds, Pending: later.Whole, PendingAll: later.WholeAll, Stale: stored.Stale, FlushedUpto: later.Seen, FlushedAt: later.Heard,
 		})

@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -50,7 +51,7 @@ func TestRestoreState(t *testing.T) {
 	}
 }
 
-func describeEffects(effects []Effect) (list []string) {
+func describeEffects(effects []output.Effect) (list []string) {
 	for _, e := range effects {
 		list = append(list, e.To+"/"+e.Except+" "+string(e.Frame.Text()))
 	}

@@ -48,7 +48,7 @@ func (w *write) commitForClient() (applied bool) {
 	if w.ResendWhole != nil {
 		w.Document.Raw = s.doc.ResendWhole(w.Document.Raw, w.ResendWhole)
 	}
-	s.out.broadcast(x.id, protocol.Broadcast(x.client.quoted, w.Document.RawOrNil(), w.Presence.RawOrNil(), s.doc.Timestamp()))
+	s.out.Broadcast(x.id, protocol.Broadcast(x.client.quoted, w.Document.RawOrNil(), w.Presence.RawOrNil(), s.doc.Timestamp()))
 	return true
 }
 
@@ -65,7 +65,7 @@ func (w *write) commitForServer() (applied bool) {
 		return false
 	}
 	l.Raw = s.doc.ResendWhole(l.Raw, w.ResendWhole)
-	s.out.broadcast("", protocol.Broadcast(protocol.AppendQuoted(nil, cmp.Or(w.client, "server")), l.Raw, nil, s.doc.Timestamp()))
+	s.out.Broadcast("", protocol.Broadcast(protocol.AppendQuoted(nil, cmp.Or(w.client, "server")), l.Raw, nil, s.doc.Timestamp()))
 	return true
 }
 

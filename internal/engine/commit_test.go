@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 func TestRoomThatIsFullOfDeletionsCanBeRestored(t *testing.T) {
@@ -21,15 +22,15 @@ func TestRoomThatIsFullOfDeletionsCanBeRestored(t *testing.T) {
 	s := tell(t, notes("w", 20, note))
 	s.limits.MaxDocumentBytes = 20_000
 	s.write(notes("w", 20, gone))
-	for n := 0; s.apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Text: []byte("[" + notes(fmt.Sprint(n, "j"), 1, gone) + "]")}}).Err() == nil; n++ {
+	for n := 0; s.apply(Event{Kind: Asked, Request: &request.Request{Kind: request.AskWrite, Text: []byte("[" + notes(fmt.Sprint(n, "j"), 1, gone) + "]")}}).Err() == nil; n++ {
 	}
 	for _, c := range []struct {
 		notes int
 		want  error
-	}{{100, ErrTooLarge}, {20, nil}} {
+	}{{100, request.ErrTooLarge}, {20, nil}} {
 		for _, dry := range []bool{true, false} {
 			before := enginetest.JSON(t, s.state.doc.Snapshot())
-			a := s.apply(Event{Kind: Asked, Request: &Request{Kind: AskRestore, DryRun: dry, Text: []byte(`{"timestamp":0,"state":` + notes("w", c.notes, note) + `}`)}})
+			a := s.apply(Event{Kind: Asked, Request: &request.Request{Kind: request.AskRestore, DryRun: dry, Text: []byte(`{"timestamp":0,"state":` + notes("w", c.notes, note) + `}`)}})
 			if changed := enginetest.JSON(t, s.state.doc.Snapshot()) != before; !errors.Is(a.Err(), c.want) || changed != (!dry && c.want == nil) {
 				t.Errorf("%d notes, dry run %t: %v, changed %t", c.notes, dry, a.Err(), changed)
 			}

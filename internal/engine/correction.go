@@ -5,6 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/clientview"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -16,7 +17,7 @@ import (
 const (
 	// allowanceFactor is the allowance for a correction, as a multiple of the size of the patches that
 	// prompted it.
-	allowanceFactor = 64
+	allowanceFactor = output.Factor
 	// A session that exceeds its allowance by wholeUpTo bytes gets only the fields it names, not
 	// whole components. Beyond maxExcess it must reconnect to get further corrections.
 	wholeUpTo, maxExcess = 1 << 20, 4 << 20
@@ -83,18 +84,18 @@ func (x *session) sendCorrection(patches []document.Parts) (size int) {
 	if patches == nil {
 		return 0
 	}
-	d := newCorrection(x.room.doc.Timestamp(), patches...)
-	if !d.isSmall() {
+	d := output.Correction(x.room.doc.Timestamp(), patches...)
+	if !output.IsSmall(d) {
 		x.room.doc.Freeze()
 	}
-	x.room.out.sendDiff(x.id, d)
+	x.room.out.SendDiff(x.id, d)
 	return d.Size()
 }
 
 // sendParts builds and sends one patch at once, unless it is nil.
 func (x *session) sendParts(parts document.Parts) {
 	if parts != nil {
-		x.send(newCorrection(x.room.doc.Timestamp(), parts).Frame())
+		x.send(output.Correction(x.room.doc.Timestamp(), parts).Frame())
 	}
 }
 
@@ -114,7 +115,7 @@ func (x *session) sendLastCorrections(w *write, released protocol.ComponentPatch
 	default:
 		d := x.room.presence.diff(foreign)
 		x.charge(d.Size(), len(w.Presence.Raw))
-		x.room.out.sendDiff(x.id, d)
+		x.room.out.SendDiff(x.id, d)
 	}
 }
 
@@ -122,7 +123,10 @@ func (x *session) sendLastCorrections(w *write, released protocol.ComponentPatch
 // change stream a follow-up would look like a change. So are silent sessions: their diff is yet to come, and a follow-up
 // could replace a lost deletion that they have yet to supply. writer may be nil.
 func (s *State) sendFollowUp(f clientview.FollowUp, writer *session) {
-	frame, except := newCorrection(s.doc.Timestamp(), f.Parts).Frame(), ""
+	frame, except := output.Correction(s.doc.Timestamp(), f.Parts).Frame(), ""
+	if !s.out.Budget.Covers(frame.Len()) {
+		return
+	}
 	if writer != nil && f.ExceptWriter {
 		except = writer.id
 	}
@@ -131,12 +135,14 @@ func (s *State) sendFollowUp(f clientview.FollowUp, writer *session) {
 	}
 	receivers := slices.DeleteFunc(s.roster.sorted(), func(x *session) bool { return x.view == nil || IsHidden(x.id) || x.silent })
 	if len(receivers) == len(s.roster.sessions) {
-		s.out.broadcast(except, frame)
+		s.out.Broadcast(except, frame)
 		return
 	}
+	var ids []string
 	for _, x := range receivers {
 		if x.id != except {
-			x.send(frame)
+			ids = append(ids, x.id)
 		}
 	}
+	s.out.Multicast(ids, frame)
 }

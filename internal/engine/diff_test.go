@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/output"
 )
 
 // A diff's memory use depends on its own length, not the component's, since a client may request
@@ -19,7 +20,7 @@ func TestSmallDiffOfALargeComponentIsSmall(t *testing.T) {
 	edit(t, doc, `[{"a/B":{"_exists":true`+fields.String()+`}}]`)
 	edit(t, doc, `[{"a/B":{"f7":1}}]`)
 	all, last := diffSince(doc.Snapshot(), 0), diffSince(doc.Snapshot(), float64(doc.Timestamp()-1))
-	for _, d := range []*Diff{all, last} {
+	for _, d := range []*output.Diff{all, last} {
 		if got, n := d.Size(), d.Frame().Len(); got < n/2 || got > 3*n+1000 {
 			t.Errorf("a diff of %d bytes is estimated at %d", n, got)
 		}
@@ -57,11 +58,11 @@ func TestSmallDiffOfALargeDocumentIsSmall(t *testing.T) {
 }
 
 func TestDiffWithoutChanges(t *testing.T) {
-	d := &Diff{snapshot: new(document.Snapshot)}
+	d := diffSince(new(document.Snapshot), 0)
 	if f := d.Frame(); !f.IsZero() {
 		t.Errorf("nothing to send: %s", f.Text())
 	}
-	d.catchUp.presence = []byte(`{"p":{}}`)
+	d = output.CatchUpDiff(new(document.Snapshot), output.CatchUp{Presence: []byte(`{"p":{}}`)})
 	if got := string(d.Frame().Text()); got != `{"type":"patch","clientId":"","ephemeralPatches":[{"p":{}}]}` {
 		t.Errorf("presence alone: %s", got)
 	}
@@ -69,6 +70,6 @@ func TestDiffWithoutChanges(t *testing.T) {
 
 const pageLen, fewPages = 16, 8 // as in package document
 
-func diffSince(s *document.Snapshot, since float64) *Diff {
-	return &Diff{snapshot: s, catchUp: catchUp{Missed: document.Missed{Since: since}}}
+func diffSince(s *document.Snapshot, since float64) *output.Diff {
+	return output.CatchUpDiff(s, output.CatchUp{Missed: document.Missed{Since: since}})
 }

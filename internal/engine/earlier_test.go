@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 const trustFor = 10 * 60 * meta.Second // as in package resync
@@ -158,7 +159,7 @@ func TestNewRoomHasLostNothing(t *testing.T) {
 func TestRollbackTrustsNoGapOfALaterEdition(t *testing.T) {
 	for name, change := range map[string]func(*story){
 		"an edit after a crash": func(s *story) { s.crash(); s.edits("ada", `{"t/b":{"x":1}}`) },
-		"a ban after a crash":   func(s *story) { s.crash(); s.ask(NewBan("eve", time.Hour, "")) },
+		"a ban after a crash":   func(s *story) { s.crash(); s.ask(request.NewBan("eve", time.Hour, "")) },
 		"the teacher's word":    func(s *story) { s.comes("ada", "teacher", 5, ``) },
 	} {
 		s := classroom(t)

@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // playStory applies a random story of writers, a reader and a backend, with crashes, resyncs, deletions and
 // erasures. It calls each after every event.
-func playStory(seed uint64, limits Limits, each func(*State, []Effect)) {
+func playStory(seed uint64, limits Limits, each func(*State, []output.Effect)) {
 	d, s, now := enginetest.Seeded(seed, 6000), NewState(nil, limits), int64(1e14)
 	s.KeepChanges()
 	apply := func(e Event) {
@@ -40,11 +42,11 @@ func playStory(seed uint64, limits Limits, each func(*State, []Effect)) {
 		case 3, 4:
 			says(`{"type":"patch","messageId":"%s-resync-1","documentPatches":%s}`, id, one())
 		case 5:
-			apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Text: []byte(d.Patches(true))}})
+			apply(Event{Kind: Asked, Request: &request.Request{Kind: request.AskWrite, Text: []byte(d.Patches(true))}})
 		case 6:
-			kind := enginetest.Pick(d, AskRestore, AskRestore, AskCreate, AskRecover, AskDelete, AskErase)
+			kind := enginetest.Pick(d, request.AskRestore, request.AskRestore, request.AskCreate, request.AskRecover, request.AskDelete, request.AskErase)
 			text := fmt.Sprintf(`{"timestamp":%d,"state":%s}`, seen[n]+2, strings.Trim(one(), "[]"))
-			apply(Event{Kind: Asked, Request: &Request{Kind: kind, Text: []byte(text)}})
+			apply(Event{Kind: Asked, Request: &request.Request{Kind: kind, Text: []byte(text)}})
 		case 7:
 			s.Forget(now)
 		case 8, 9:
@@ -62,7 +64,7 @@ func TestEarlierEditionsGiveTheSameRooms(t *testing.T) {
 	for n, want := range map[int]string{1: "edbe7ea7d91108a4", 2: "efd381e3f9ef4ceb", 3: "efd381e3f9ef4ceb", 4: "efd381e3f9ef4ceb"} {
 		rooms := sha256.New()
 		for seed := range uint64(10) {
-			playStory(seed, InEdition(Limits{MaxDocumentBytes: int(seed%2) * 20_000}, n), func(s *State, _ []Effect) {
+			playStory(seed, InEdition(Limits{MaxDocumentBytes: int(seed%2) * 20_000}, n), func(s *State, _ []output.Effect) {
 				for _, c := range s.Changes() {
 					_, _ = fmt.Fprintln(rooms, c.Timestamp, c.Kind, string(c.Patches))
 				}

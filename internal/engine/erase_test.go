@@ -1,12 +1,16 @@
 package engine
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/weftsync/weft/internal/engine/request"
+)
 
 // erasedRoom tells of a room that was erased at a later timestamp than 1.
 func erasedRoom(t *testing.T) *story {
 	s := tell(t, `{"a":{"_exists":true,"x":"secret"},"SINGLETON/s":{"_exists":true,"x":"secret"}}`)
 	s.handsOver = true
-	s.ask(&Request{Kind: AskErase})
+	s.ask(&request.Request{Kind: request.AskErase})
 	return s
 }
 
@@ -42,7 +46,7 @@ func TestErasureHoldsAfterTheClientHasReconnected(t *testing.T) {
 			s.hears("bob", `"new":{"_exists":false}`)
 		},
 		"a room that was created anew": func(s *story) {
-			s.ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":0,"state":{}}`)})
+			s.ask(&request.Request{Kind: request.AskCreate, Text: []byte(`{"timestamp":0,"state":{}}`)})
 			s.returns("ada", 1, content)
 			s.edits("ada", content)
 		},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -32,7 +33,7 @@ type Event struct {
 	Client  string
 	Grant   Grant
 	Message *protocol.Message // valid only during Apply
-	Request *Request
+	Request *request.Request
 	// Cause is why a session leaves. It is empty if the room itself or the client closed the
 	// session.
 	Cause Cause
@@ -55,44 +56,4 @@ func (e *Event) author(x *session) meta.Author {
 		return meta.Author{Subject: x.subject, Client: x.client.id}
 	}
 	return meta.Author{}
-}
-
-// Effect is an action that a room takes in response to an event.
-type Effect struct {
-	// To is the receiving session. If it is empty, the effect goes to every session but Except.
-	To, Except string
-	// One of these is set.
-	Frame  protocol.Frame
-	Diff   *Diff
-	Close  *protocol.Close
-	Answer *Answer // for the requester
-}
-
-// Held estimates the bytes of memory an effect retains until it is carried out.
-func (e *Effect) Held() int {
-	if e.Diff != nil {
-		return e.Diff.retained()
-	}
-	return e.Frame.Len()
-}
-
-// outbox is the effects of one event, in order.
-type outbox []Effect
-
-func (o *outbox) send(to string, f protocol.Frame) { *o = append(*o, Effect{To: to, Frame: f}) }
-
-func (o *outbox) broadcast(except string, f protocol.Frame) {
-	*o = append(*o, Effect{Except: except, Frame: f})
-}
-
-func (o *outbox) close(to string, why protocol.Close) { *o = append(*o, Effect{To: to, Close: &why}) }
-
-// sendDiff builds a small diff at once, and leaves a large diff to the driver. The components in a large diff
-// must have been frozen.
-func (o *outbox) sendDiff(to string, d *Diff) {
-	if d.isSmall() {
-		o.send(to, d.Frame())
-	} else {
-		*o = append(*o, Effect{To: to, Diff: d})
-	}
 }

@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 const (
 	// maxKeyed bounds the remembered requests with an idempotency key. The oldest request is evicted first.
 	maxKeyed = 4096
-	// keyedEntries is the number of a write's entries for which [Answer.Missing] is remembered.
+	// keyedEntries is the number of a write's entries for which [request.Answer.Missing] is remembered.
 	keyedEntries = 1500
 	// keyedFor is how long a request is remembered, and keyedLeast is the minimum when there are
 	// many. It is better to refuse a new request than to forget a request that may still be retried.
@@ -59,7 +60,7 @@ func (c *call) conditionHolds() bool {
 	if c.If == nil || *c.If == c.doc.Timestamp() {
 		return true
 	}
-	return c.Kind == AskWrite && c.Keys != nil && *c.If < c.doc.Timestamp() && !slices.ContainsFunc(c.Keys, func(key string) bool {
+	return c.Kind == request.AskWrite && c.Keys != nil && *c.If < c.doc.Timestamp() && !slices.ContainsFunc(c.Keys, func(key string) bool {
 		component := c.doc.Lookup([]byte(key))
 		return component != nil && component.WrittenAfter(*c.If)
 	})
@@ -69,7 +70,7 @@ func (c *call) conditionHolds() bool {
 func (c *call) remember() {
 	w := meta.KeyedWrite{Key: c.Key, Body: c.Body, Timestamp: c.doc.Timestamp(), Until: c.now + keyedFor, Restored: c.answer.Restored}
 	w.Missing = meta.PositionsBelow(c.answer.Missing, keyedEntries)
-	if c.Kind == AskGuardedCreate {
+	if c.Kind == request.AskGuardedCreate {
 		w.Created = new(c.room.info())
 	}
 	r := c.doc.Record()

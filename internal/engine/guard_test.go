@@ -8,33 +8,34 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // An earlier release does nothing with a guarded request, and forgets its keys with the room.
 func TestGuardsUnderTheFirstRules(t *testing.T) {
 	s := tell(t, `{"a":{"_exists":true}}`)
 	s.limits.FirstRules = true
-	refused := func(r *Request) {
+	refused := func(r *request.Request) {
 		t.Helper()
 		before := enginetest.JSON(t, s.state.doc.Snapshot())
 		a := s.apply(Event{Kind: Asked, Request: r})
-		if _, err := GuardedOutcome(a, a.Err()); !errors.Is(err, ErrUpgrading) || enginetest.JSON(t, s.state.doc.Snapshot()) != before {
+		if _, err := request.GuardedOutcome(a, a.Err()); !errors.Is(err, request.ErrUpgrading) || enginetest.JSON(t, s.state.doc.Snapshot()) != before {
 			t.Errorf("%s: %v", r.Kind, err)
 		}
 	}
-	refused(NewGuardedDelete(time.Hour, Guard{Key: "d"}))
-	s.ask(&Request{Kind: AskWrite, Key: "w", Text: []byte("[]")})
-	s.ask(NewDelete(time.Hour))
+	refused(request.NewGuardedDelete(time.Hour, request.Guard{Key: "d"}))
+	s.ask(&request.Request{Kind: request.AskWrite, Key: "w", Text: []byte("[]")})
+	s.ask(request.NewDelete(time.Hour))
 	if keys := s.state.doc.Record().Writes; keys != nil {
 		t.Errorf("the deleted room has the keys %v", keys)
 	}
-	refused(&Request{Kind: AskGuardedCreate, Key: "c"})
+	refused(&request.Request{Kind: request.AskGuardedCreate, Key: "c"})
 }
 
 func TestKeysOutliveCheckpointsAndDeletions(t *testing.T) {
 	s := tell(t, `{"a":{"_exists":true}}`)
 	s.handsOver = true
-	remove, create := NewGuardedDelete(time.Hour, Guard{Key: "d"}), &Request{Kind: AskGuardedCreate, Key: "c"}
+	remove, create := request.NewGuardedDelete(time.Hour, request.Guard{Key: "d"}), &request.Request{Kind: request.AskGuardedCreate, Key: "c"}
 	s.ask(remove)
 	first := s.ask(create).Info
 	s.write(`{"b":{"_exists":true}}`)
@@ -48,15 +49,15 @@ func TestKeysOutliveCheckpointsAndDeletions(t *testing.T) {
 func TestOnlyARealDeletionIsNoticed(t *testing.T) {
 	s := tell(t, `{"a":{"_exists":true}}`)
 	s.state.Notify(meta.NoticeMark{})
-	deletes := func(g Guard, want bool) {
+	deletes := func(g request.Guard, want bool) {
 		t.Helper()
-		s.apply(Event{Kind: Asked, Request: NewGuardedDelete(0, g)})
+		s.apply(Event{Kind: Asked, Request: request.NewGuardedDelete(0, g)})
 		if got := slices.ContainsFunc(s.state.Notices(), func(n Notice) bool { return n.Kind == RoomDeleted }); got != want {
 			t.Errorf("%+v: noticed is %v", g, got)
 		}
 	}
-	deletes(Guard{If: new(int64)}, false)
-	deletes(Guard{Key: "k"}, true)
-	s.ask(&Request{Kind: AskCreate})
-	deletes(Guard{Key: "k"}, false)
+	deletes(request.Guard{If: new(int64)}, false)
+	deletes(request.Guard{Key: "k"}, true)
+	s.ask(&request.Request{Kind: request.AskCreate})
+	deletes(request.Guard{Key: "k"}, false)
 }

@@ -10,27 +10,28 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // randomEvent returns an event of any kind that may change a document, or false if it is malformed.
 func randomEvent(d *enginetest.Dice, s *State, earlier []*document.Snapshot) (Event, bool) {
-	ask := func(r *Request, err error) (Event, bool) { return Event{Kind: Asked, Request: r}, err == nil }
+	ask := func(r *request.Request, err error) (Event, bool) { return Event{Kind: Asked, Request: r}, err == nil }
 	patches := strings.ReplaceAll(d.Patches(d.Roll(2) == 0), "_Version", "_version")
 	page, text := enginetest.Pick(d, "ada", "bob"), ""
 	switch d.Roll(24) {
 	case 0:
-		return ask(NewDelete(0), nil)
+		return ask(request.NewDelete(0), nil)
 	case 1:
-		return ask(NewCreate(enginetest.Pick(d, earlier...)))
+		return ask(request.NewCreate(enginetest.Pick(d, earlier...)))
 	case 2:
-		return ask(NewRestore(Restore{Document: enginetest.Pick(d, earlier...)}))
+		return ask(request.NewRestore(request.Restore{Document: enginetest.Pick(d, earlier...)}))
 	case 3:
-		return ask(NewRecover(enginetest.Pick(d, earlier...)))
+		return ask(request.NewRecover(enginetest.Pick(d, earlier...)))
 	case 4:
-		return ask(&Request{Kind: enginetest.Pick(d, AskErase, AskInfo, AskInfo)}, nil)
+		return ask(&request.Request{Kind: enginetest.Pick(d, request.AskErase, request.AskInfo, request.AskInfo)}, nil)
 	case 5, 6, 7, 8:
-		return ask(&Request{Kind: AskWrite, Text: []byte(patches)}, nil)
+		return ask(&request.Request{Kind: request.AskWrite, Text: []byte(patches)}, nil)
 	case 9, 10:
 		return Event{Kind: enginetest.Pick(d, Join, Join, Regrant), Session: page, Client: page, Grant: Grant{Permission: ReadWrite}}, true
 	case 11, 12, 13:
@@ -171,7 +172,7 @@ func TestChangesNameTheirAuthors(t *testing.T) {
 	s := tell(t, `{"a":{"_exists":true},"dead":{"_exists":false}}`)
 	s.changed()
 	s.state.KeepChanges()
-	s.ask(&Request{Kind: AskWrite, Subject: "key", Text: []byte(`[{"a":{"n":1},"dead":{"n":1}}]`)})
+	s.ask(&request.Request{Kind: request.AskWrite, Subject: "key", Text: []byte(`[{"a":{"n":1},"dead":{"n":1}}]`)})
 	s.changed(`edit server key [{"a":{"n":1}}]`)
 	s.crash()
 	s.returns("ada", 3, `{"lost":{"x":7}}`)
@@ -214,8 +215,8 @@ func TestNoClientBringsErasedContentBack(t *testing.T) {
 			s := tell(t, `{"a":{"_exists":true,"x":"secret"},"SINGLETON/s":{"_exists":true,"_version":"secret"},"b":{"_exists":false,"secret":1}}`)
 			s.handsOver = true
 			s.returns("present", 1, ``)
-			s.ask(NewDelete(0))
-			if a := s.ask(&Request{Kind: AskErase}); !a.Guarded || a.Info.Timestamp != s.state.doc.Snapshot().Erased() {
+			s.ask(request.NewDelete(0))
+			if a := s.ask(&request.Request{Kind: request.AskErase}); !a.Guarded || a.Info.Timestamp != s.state.doc.Snapshot().Erased() {
 				t.Errorf("%+v", a)
 			}
 			try(s)
@@ -233,8 +234,8 @@ func TestNoClientBringsErasedContentBack(t *testing.T) {
 func TestFirstRulesRefuseTheArchivesRequests(t *testing.T) {
 	s := tell(t, `{"a":{"_exists":true}}`)
 	s.limits.FirstRules = true
-	for _, kind := range []RequestKind{AskErase, AskRecover, AskArchive} {
-		if a := s.apply(Event{Kind: Asked, Request: &Request{Kind: kind}}); !errors.Is(a.Err(), ErrUpgrading) || a.Guarded {
+	for _, kind := range []request.RequestKind{request.AskErase, request.AskRecover, request.AskArchive} {
+		if a := s.apply(Event{Kind: Asked, Request: &request.Request{Kind: kind}}); !errors.Is(a.Err(), request.ErrUpgrading) || a.Guarded {
 			t.Errorf("%s: %+v", kind, a)
 		}
 	}
@@ -246,8 +247,8 @@ func TestRecover(t *testing.T) {
 	edit := func(s *story) {
 		s.write(`{"a":{"x":1,"y":1},"b":{"_exists":false},"c":{"_exists":true},"d":{"_exists":false}}`)
 	}
-	remove := func(s *story) { s.ask(NewDelete(0)) }
-	erase := func(s *story) { s.ask(&Request{Kind: AskErase}) }
+	remove := func(s *story) { s.ask(request.NewDelete(0)) }
+	erase := func(s *story) { s.ask(&request.Request{Kind: request.AskErase}) }
 	later := func(s *story) { s.write(`{"a":{"y":2}}`) }
 	nothing := func(*story) {}
 	for name, c := range map[string]struct {
@@ -265,17 +266,17 @@ func TestRecover(t *testing.T) {
 		"an erasure":               {erase, later, `{}`, true},
 		"an erasure and a new room": {func(s *story) {
 			erase(s)
-			s.ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":0,"state":{"n":{"_exists":true}}}`)})
+			s.ask(&request.Request{Kind: request.AskCreate, Text: []byte(`{"timestamp":0,"state":{"n":{"_exists":true}}}`)})
 		}, later, `{"n":{}}`, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			original := tell(t, first)
 			c.lost(original)
-			original.ask(NewBan("eve", 1e15, "spam"))
+			original.ask(request.NewBan("eve", 1e15, "spam"))
 			lost := original.state.doc.Snapshot()
 			s := crashed(t, first)
 			c.since(s)
-			r, err := NewRecover(lost)
+			r, err := request.NewRecover(lost)
 			if err != nil {
 				t.Fatal(err)
 			}

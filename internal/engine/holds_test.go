@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rules"
 )
 
@@ -61,7 +62,9 @@ func TestHoldEndsWithTheRight(t *testing.T) {
 		"another subject":         func(s *story) { s.bobGets(Grant{Permission: ReadWrite, Role: SameRole, Subject: "eve"}) },
 		"a lock":                  func(s *story) { s.edits("ada", `{"open/layer":{"locked":true}}`) },
 		"a move under a lock":     func(s *story) { s.edits("ada", `{"s/b":{"layer":"shut"}}`) },
-		"a backend's lock":        func(s *story) { s.ask(&Request{Kind: AskWrite, Text: []byte(`[{"open/layer":{"locked":true}}]`)}) },
+		"a backend's lock": func(s *story) {
+			s.ask(&request.Request{Kind: request.AskWrite, Text: []byte(`[{"open/layer":{"locked":true}}]`)})
+		},
 		"new rules": func(s *story) {
 			stricter := school()
 			stricter.Roles["student"].Change = ""
@@ -113,7 +116,7 @@ func TestWriteReviewsOnlyTheHoldsOnItsEntities(t *testing.T) {
 	s.state.roster.sessions["bob"].subject = "eve" // without an event, so that the hold ends when the room looks at it
 	s.edits("ada", `{"n/b":{"_exists":true,"layer":"l"},"l/layer":{"_exists":true,"locked":false},"t/b":{"_exists":false}}`)
 	s.nobodyHears("held")
-	s.ask(&Request{Kind: AskWrite, User: "cy", Text: []byte(`[{"m/b":{"_exists":true}}]`)})
+	s.ask(&request.Request{Kind: request.AskWrite, User: "cy", Text: []byte(`[{"m/b":{"_exists":true}}]`)})
 	s.nobodyHears("held")
 	s.edits("ada", `{"s/c":{"_exists":true}}`)
 	s.hears("", `[{"s/held":{"_exists":false}}]`)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rules"
 )
 
@@ -76,7 +77,7 @@ type DocumentPatch struct {
 
 // Changed describes the document change made by an event that was just applied. If the event was a
 // request, answer is its answer.
-func (s *State) Changed(room string, e Event, answer *Answer) DocumentPatch {
+func (s *State) Changed(room string, e Event, answer *request.Answer) DocumentPatch {
 	p := DocumentPatch{Room: room, Session: e.Session, Timestamp: s.doc.Timestamp()}
 	if e.Request == nil {
 		p.Client, _, _ = s.Session(e.Session)
@@ -86,7 +87,7 @@ func (s *State) Changed(room string, e Event, answer *Answer) DocumentPatch {
 	p.Client, p.Patches = cmp.Or(e.Request.Client, "server"), answer.Patches
 	if p.Patches == nil { // the room was created or deleted
 		m := document.Missed{Since: document.NoTimestamp}
-		if e.Request.Kind.Unguarded() == AskDelete {
+		if e.Request.Kind.Unguarded() == request.AskDelete {
 			m.Since = float64(s.doc.Timestamp() - 1)
 		}
 		entries, _ := s.doc.Components().AppendDiff([]byte("["), m)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rules"
 )
 
@@ -45,7 +46,7 @@ func (l lesson) step() {
 	case roll == 8:
 		l.command("handover", "")
 	case roll == 9:
-		kind := enginetest.Pick(d, AskRestore, AskRecover, AskRecover, AskCreate, AskDelete)
+		kind := enginetest.Pick(d, request.AskRestore, request.AskRecover, request.AskRecover, request.AskCreate, request.AskDelete)
 		l.command("ask", fmt.Sprintf(`{"kind":%q} {"timestamp":%d,"state":%s}`, kind, l.claim(), l.entries("")))
 	case roll == 10:
 		l.command("write", l.entries(""))

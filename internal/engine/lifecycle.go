@@ -37,7 +37,7 @@ func (c *call) create() {
 			d.AddGap(c.now)
 		}
 		if c.room.roster.hidden > 0 && d.Timestamp() > 0 { // change streams are open
-			c.room.out.broadcast("", protocol.Broadcast([]byte(`"server"`), document.WrapLive(d.Snapshot(), "[", "]"), nil, d.Timestamp()))
+			c.room.out.Broadcast("", protocol.Broadcast([]byte(`"server"`), document.WrapLive(d.Snapshot(), "[", "]"), nil, d.Timestamp()))
 		}
 	default:
 		gaps := d.Gaps

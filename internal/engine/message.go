@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/room/protocol"
@@ -17,6 +18,7 @@ func (x *session) receive(m *protocol.Message) {
 		return
 	}
 	x.silent = false
+	x.room.out.Budget.Open(m)
 	if m.Kind == protocol.Reconnect && m.Module && x.room.limits.has(withModule) {
 		x.becomeModule()
 		x.greet()
@@ -83,7 +85,7 @@ func (x *session) receiveReconnect(w *write) {
 	agreed, lost := resync.Agreed(s.doc, w.LastTimestamp, s.now)
 	ahead := !w.ReadOnly && w.LastTimestamp > float64(before)
 	if !x.isModule() || w.LastTimestamp > 0 { // the module keeps its undo history when it fetches the document anew
-		x.erasure.reconnected(s.doc, w.LastTimestamp)
+		x.erasure.Reconnected(s.doc, w.LastTimestamp)
 	}
 	if !w.ReadOnly && s.limits.has(withResyncMerge) {
 		if x.resync = nil; lost || ahead {
@@ -114,12 +116,12 @@ func (x *session) receiveReconnect(w *write) {
 
 // answerReconnect sends a client the changes that it has missed, its corrections, and the end of the reconnect.
 func (x *session) answerReconnect(w *write, agreed float64) {
-	s, c := x.room, catchUp{Missed: document.Missed{Since: w.Since, Whole: x.isModule()}}
+	s, c := x.room, output.CatchUp{Missed: document.Missed{Since: w.Since, Whole: x.isModule()}}
 	if !(w.LastTimestamp > 0) { // a new client has nothing to delete; the timestamp may be NaN
 		c.Expired = s.doc.ExpiredUpTo(s.now, s.limits.TombstoneTTL)
 	}
-	c.AsUpdates, c.links = x.view.CatchUp(&w.Write, agreed)
-	c.noParents = x.view.MissingParents()
+	c.AsUpdates, c.Links = x.view.CatchUp(&w.Write, agreed)
+	c.NoParents = x.view.MissingParents()
 	// A reader that gets no diff sends its offline edits again at once, and is corrected then.
 	if x.sendCatchUp(&c) || !w.ReadOnly {
 		x.correct(w)
@@ -135,10 +137,10 @@ const maxInlineDiffs = 8
 
 // sendCatchUp sends the changes that c selects, and the other clients' presence. It reports whether the
 // document has any such change.
-func (x *session) sendCatchUp(c *catchUp) (changed bool) {
+func (x *session) sendCatchUp(c *output.CatchUp) (changed bool) {
 	s := x.room
-	var others *Diff
-	if s.presence.size <= smallDocument { // a large presence is not repeated: the client got it when it joined
+	var others *output.Diff
+	if s.presence.size <= output.Small { // a large presence is not repeated: the client got it when it joined
 		others = s.presence.ofOthers(x.client)
 	}
 	if !s.doc.Components().WrittenAfter(c.Since) {
@@ -147,10 +149,10 @@ func (x *session) sendCatchUp(c *catchUp) (changed bool) {
 		}
 		return false
 	}
-	c.presence = others.presenceObject()
-	if x.diffs++; s.doc.Size() > smallDocument || x.diffs > maxInlineDiffs {
-		s.out = append(s.out, Effect{To: x.id, Diff: &Diff{snapshot: s.doc.Snapshot(), catchUp: *c}})
-	} else if f := c.frame(s.doc.Components(), s.doc.Timestamp(), 0); !f.IsZero() {
+	c.Presence = output.PresenceObject(others)
+	if x.diffs++; s.doc.Size() > output.Small || x.diffs > maxInlineDiffs {
+		s.out.Add(output.Effect{To: x.id, Diff: output.CatchUpDiff(s.doc.Snapshot(), *c)})
+	} else if f := c.Frame(s.doc.Components(), s.doc.Timestamp(), 0); !f.IsZero() {
 		x.send(f)
 	}
 	return true
@@ -158,6 +160,6 @@ func (x *session) sendCatchUp(c *catchUp) (changed bool) {
 
 // sendDocument sends the whole document.
 func (x *session) sendDocument() {
-	x.sendCatchUp(new(catchUp))
+	x.sendCatchUp(new(output.CatchUp))
 	x.view.SentAll()
 }

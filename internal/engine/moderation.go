@@ -42,7 +42,7 @@ func inEffect(r meta.Record, now int64) meta.Record {
 	return meta.WithMeasures(r, meta.Measures(r, now))
 }
 
-// moderate carries out an [AskModerate].
+// moderate carries out an [request.AskModerate].
 func (c *call) moderate() {
 	if !c.limits.has(withSubjects) || c.Measure == nil {
 		c.refuse("upgrading", "")

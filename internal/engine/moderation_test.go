@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 func TestGrantsAreBoundedAndEvictNoBan(t *testing.T) {
 	s := NewState(nil, Limits{})
-	impose := func(m meta.Measure) { s.Apply(Event{Kind: Asked, Request: NewModerate(m, time.Hour), Now: 1}) }
+	impose := func(m meta.Measure) { s.Apply(Event{Kind: Asked, Request: request.NewModerate(m, time.Hour), Now: 1}) }
 	s.Apply(Event{Kind: Join, Session: "first", Client: "tab", Grant: Grant{Subject: "0", Permission: ReadWrite}, Now: 1})
 	impose(meta.Measure{Subject: "troll", Ban: true})
 	for n := range maxMeasures + 1 {

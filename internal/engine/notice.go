@@ -45,7 +45,7 @@ const (
 	RoomDeleted     NoticeKind = "room.deleted"
 	SessionJoined   NoticeKind = "session.joined"
 	SessionLeft     NoticeKind = "session.left"
-	DocumentChanged NoticeKind = "document.changed" // produced only on request; see [AskNotice]
+	DocumentChanged NoticeKind = "document.changed" // produced only on request; see [request.AskNotice]
 )
 
 // Cause is why a session has left.
@@ -98,7 +98,7 @@ func (s *State) Notices() []Notice { return s.notifier.notices }
 func (s *State) Noticed() meta.NoticeMark { return s.doc.Noticed }
 
 // Unreported reports whether the document has changes that no notice covers yet. If so, the caller
-// applies an [AskNotice] request as an event, no more often than it wants notices.
+// applies an [request.AskNotice] request as an event, no more often than it wants notices.
 func (s *State) Unreported() bool {
 	return s.notifier.enabled && s.doc.Noticed.Changed != s.doc.Timestamp()
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -72,8 +73,8 @@ func TestRoomEmitsNotices(t *testing.T) {
 		}
 		return Event{Kind: Received, Session: id, Message: m, Now: now}
 	}
-	ask := func(r *Request) Event { return Event{Kind: Asked, Request: r, Now: now} }
-	askNotice := ask(&Request{Kind: AskNotice})
+	ask := func(r *request.Request) Event { return Event{Kind: Asked, Request: r, Now: now} }
+	askNotice := ask(&request.Request{Kind: request.AskNotice})
 	hidden := HiddenMark + "session"
 
 	expect(join(hidden))
@@ -91,16 +92,16 @@ func TestRoomEmitsNotices(t *testing.T) {
 	expect(Event{Kind: Leave, Session: "a", Now: now}, "session.left a closed", "room.vacated")
 	expect(join("a"), "room.occupied", "session.joined a")
 	expect(join("d"), "session.joined d")
-	expect(ask(&Request{Kind: AskBan, Client: "cd", For: 1}), "session.left d kicked")
+	expect(ask(&request.Request{Kind: request.AskBan, Client: "cd", For: 1}), "session.left d kicked")
 	expect(edit("a", `{"k":{"x":2}}`))
-	expect(ask(&Request{Kind: AskDelete, For: 1}), "session.left a kicked", "room.vacated", "room.deleted")
+	expect(ask(&request.Request{Kind: request.AskDelete, For: 1}), "session.left a kicked", "room.vacated", "room.deleted")
 	expect(askNotice)
 	expect(join("a"))
-	expect(ask(&Request{Kind: AskCreate}), "room.created")
-	expect(ask(&Request{Kind: AskDelete, For: 1}), "room.deleted")
-	expect(ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":3,"state":{"a":{"_exists":true}},"timestamps":{"a":{"_exists":3}}}`)}), "room.created")
+	expect(ask(&request.Request{Kind: request.AskCreate}), "room.created")
+	expect(ask(&request.Request{Kind: request.AskDelete, For: 1}), "room.deleted")
+	expect(ask(&request.Request{Kind: request.AskCreate, Text: []byte(`{"timestamp":3,"state":{"a":{"_exists":true}},"timestamps":{"a":{"_exists":3}}}`)}), "room.created")
 	expect(askNotice)
-	expect(ask(&Request{Kind: AskWrite, Client: "server", Text: []byte(`[{"a":{"x":1}}]`)}))
+	expect(ask(&request.Request{Kind: request.AskWrite, Client: "server", Text: []byte(`[{"a":{"x":1}}]`)}))
 	if !s.Unreported() {
 		t.Error("a change is not marked as unreported")
 	}
@@ -139,9 +140,9 @@ func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 			h := happen(d)
 			switch d.Roll(12) {
 			case 0:
-				h.Event = Event{Kind: Asked, Request: &Request{Kind: enginetest.Pick(d, AskDelete, AskCreate, AskBan), Client: "bob", For: 3}}
+				h.Event = Event{Kind: Asked, Request: &request.Request{Kind: enginetest.Pick(d, request.AskDelete, request.AskCreate, request.AskBan), Client: "bob", For: 3}}
 			case 1, 2:
-				h.Event = Event{Kind: Asked, Request: &Request{Kind: AskNotice}}
+				h.Event = Event{Kind: Asked, Request: &request.Request{Kind: request.AskNotice}}
 			}
 			h.Now = now
 			e, ok := h.event(parser)

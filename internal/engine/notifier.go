@@ -5,6 +5,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // notifier produces the notices of an event by comparing the room before and after the event. Its lasting state is
@@ -18,7 +20,7 @@ type notifier struct {
 func (n *notifier) noteDeleted() { n.deleted = n.enabled }
 
 // apply applies an event and collects the resulting notices.
-func (n *notifier) apply(s *State, e *Event) []Effect {
+func (n *notifier) apply(s *State, e *Event) []output.Effect {
 	clear(n.notices)
 	n.notices = n.notices[:0]
 	existed, visible, timestamp := s.exists(), s.roster.visible(), s.doc.Timestamp()
@@ -64,7 +66,7 @@ func (n *notifier) compare(s *State, e *Event, x *session, existed bool, before 
 	if before > 0 && after == 0 && !unannounced {
 		n.add(s, Notice{Kind: RoomVacated})
 	}
-	if e.Kind == Asked && e.Request.Kind == AskNotice && s.Unreported() {
+	if e.Kind == Asked && e.Request.Kind == request.AskNotice && s.Unreported() {
 		n.add(s, Notice{Kind: DocumentChanged, From: mark.Changed, To: s.doc.Timestamp(), Authors: unreportedAuthors(mark, s.doc.Timestamp())})
 		markReported(mark, s.doc.Timestamp())
 	}
@@ -101,7 +103,7 @@ func unreportedAuthors(m *meta.NoticeMark, timestamp int64) *meta.Authors {
 
 // attribute notes who has taken the document from one timestamp to another. x is the event's session.
 func attribute(m *meta.NoticeMark, e *Event, x *session, before, after int64) {
-	if e.Kind == Asked && e.Request.Kind == AskRecover { // the archive does not say whose changes these were
+	if e.Kind == Asked && e.Request.Kind == request.AskRecover { // the archive does not say whose changes these were
 		m.Authors = meta.WithUnknownAuthor(m.Authors)
 	} else {
 		m.Authors = meta.WithAuthor(unreportedAuthors(m, before), e.author(x))

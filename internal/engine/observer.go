@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -27,7 +28,7 @@ type observers []*session
 func (x *session) observes() bool { return IsHidden(x.id) && x.grant.Permission == ReadOnly }
 
 // sendJoined tells the observers about some sessions.
-func (to observers) sendJoined(out *outbox, others ...*session) {
+func (to observers) sendJoined(out *output.Outbox, others ...*session) {
 	if len(to) == 0 || len(others) == 0 {
 		return
 	}
@@ -44,39 +45,39 @@ func (to observers) sendJoined(out *outbox, others ...*session) {
 	}
 	frame := protocol.Seal(append(b, "]}"...))
 	for _, x := range to {
-		out.send(x.id, frame)
+		out.Send(x.id, frame)
 	}
 }
 
 // sendAuthor tells the observers who has made the current event's changes, ahead of those changes.
-func (to observers) sendAuthor(out *outbox, a meta.Author, timestamp int64) {
+func (to observers) sendAuthor(out *output.Outbox, a meta.Author, timestamp int64) {
 	if a.Subject == "" && a.User == "" {
 		return
 	}
 	b := protocol.AppendQuoted(append(protocol.Begin(128), `{"type":"author","subject":`...), a.Subject)
 	b = protocol.AppendQuoted(append(b, `,"onBehalfOf":`...), a.User)
 	frame := protocol.Seal(append(strconv.AppendInt(append(b, `,"timestamp":`...), timestamp, 10), '}'))
-	first := make(outbox, 0, len(to))
+	var first output.Outbox
 	for _, x := range to {
-		first.send(x.id, frame)
+		first.Send(x.id, frame)
 	}
-	*out = slices.Insert(*out, 0, first...)
+	out.Effects = slices.Insert(out.Effects, 0, first.Effects...)
 }
 
 // sendLeft tells the observers that a client has left.
-func (to observers) sendLeft(out *outbox, c *client) {
+func (to observers) sendLeft(out *output.Outbox, c *client) {
 	if len(to) == 0 {
 		return
 	}
 	b := append(protocol.Begin(len(c.quoted)+32), `{"type":"sessions","left":`...)
 	frame := protocol.Seal(append(append(b, c.quoted...), '}'))
 	for _, x := range to {
-		out.send(x.id, frame)
+		out.Send(x.id, frame)
 	}
 }
 
 // announceJoin tells the observers about a new session, and a new observer about the existing sessions.
-func (r *roster) announceJoin(out *outbox, x *session) {
+func (r *roster) announceJoin(out *output.Outbox, x *session) {
 	if x.grant.Metadata != nil {
 		slices.DeleteFunc(slices.Clone(r.observers), func(other *session) bool { return other == x }).sendJoined(out, x)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -20,7 +21,7 @@ type presence struct {
 	owners  map[string]*client   // by key; singletons have no owner
 	holders map[string][]holding // the owners, by entity
 	size    int                  // in bytes
-	all     *Diff                // the presence of all clients, cached at the last join; nil if stale
+	all     *output.Diff         // the presence of all clients, cached at the last join; nil if stale
 }
 
 // holding counts the keys that a client owns on an entity.
@@ -167,7 +168,7 @@ func (s *State) broadcastGone(x *session, gone protocol.ComponentPatches, except
 	if gone != nil {
 		text := patch.Encode(patch.ListOf(gone).Patches)
 		b := append(protocol.BeginPatch(x.client.quoted, len(text)), `,"ephemeralPatches":`...)
-		s.out.broadcast(except, protocol.Seal(append(append(b, text...), '}')))
+		s.out.Broadcast(except, protocol.Seal(append(append(b, text...), '}')))
 	}
 }
 
@@ -204,7 +205,7 @@ func (p *presence) dropForeign(c *client, l *protocol.List) {
 // ofOthers returns the message that gives a client the presence of all other clients, or
 // nil if there is none. It is built once and shared by all clients with no presence of their own.
 // If two clients announced the same singleton, the later client wins.
-func (p *presence) ofOthers(to *client) *Diff {
+func (p *presence) ofOthers(to *client) *output.Diff {
 	if to.presence == nil && p.all != nil {
 		return p.all
 	}
@@ -234,9 +235,9 @@ func (p *presence) ofOthers(to *client) *Diff {
 }
 
 // diff returns a message with the given components of the clients' presence.
-func (p *presence) diff(components document.Parts) *Diff {
-	d := newPresenceDiff(components)
-	if !d.isSmall() {
+func (p *presence) diff(components document.Parts) *output.Diff {
+	d := output.Presence(components)
+	if !output.IsSmall(d) {
 		for _, c := range p.clients {
 			c.presence.Freeze()
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // A key that may still be retried is not evicted. New keys are refused instead.
@@ -14,15 +15,15 @@ func TestManyWritesWithKeys(t *testing.T) {
 	enginetest.OnlyComputes(t)
 	s := NewState(nil, Limits{})
 	now := int64(1_000_000)
-	ask := func(r *Request) (int64, error) {
+	ask := func(r *request.Request) (int64, error) {
 		effects := s.Apply(Event{Kind: Asked, Request: r, Now: now})
 		a := effects[len(effects)-1].Answer
 		return a.Info.Timestamp, a.Err()
 	}
 	write := func(key int) (int64, error) {
-		return ask(&Request{Kind: AskWrite, Key: fmt.Sprint(key), Text: []byte(`[{"a":{"_exists":true}}]`)})
+		return ask(&request.Request{Kind: request.AskWrite, Key: fmt.Sprint(key), Text: []byte(`[{"a":{"_exists":true}}]`)})
 	}
-	if _, err := ask(&Request{Kind: AskCreate}); err != nil {
+	if _, err := ask(&request.Request{Kind: request.AskCreate}); err != nil {
 		t.Fatal(err)
 	}
 	for n := range maxKeyed {
@@ -30,13 +31,13 @@ func TestManyWritesWithKeys(t *testing.T) {
 			t.Fatal(at, err)
 		}
 	}
-	if at, err := write(maxKeyed); at != maxKeyed || !errors.Is(err, ErrManyKeys) {
+	if at, err := write(maxKeyed); at != maxKeyed || !errors.Is(err, request.ErrManyKeys) {
 		t.Errorf("the write over the limit was applied at %d: %v", at, err)
 	}
 	if at, err := write(0); at != 1 || err != nil {
 		t.Errorf("the repeated first write was applied at %d: %v", at, err)
 	}
-	if at, err := ask(&Request{Kind: AskWrite, Text: []byte(`[{"a":{}}]`)}); at != maxKeyed+1 || err != nil {
+	if at, err := ask(&request.Request{Kind: request.AskWrite, Text: []byte(`[{"a":{}}]`)}); at != maxKeyed+1 || err != nil {
 		t.Errorf("one without a key is written at %d: %v", at, err)
 	}
 	now += keyedLeast
@@ -61,14 +62,14 @@ func TestBanDuration(t *testing.T) {
 		s.Apply(Event{Kind: Leave, Session: client, Now: now})
 		return true
 	}
-	s.Apply(Event{Kind: Asked, Request: NewBan("a", time.Minute, ""), Now: now})
+	s.Apply(Event{Kind: Asked, Request: request.NewBan("a", time.Minute, ""), Now: now})
 	if now += 59 * second; enters("a") || !enters("b") {
 		t.Error("within the minute, the ban is not in effect or affects other clients")
 	}
 	if now += 2 * second; !enters("a") {
 		t.Error("the ban lasts for more than a minute")
 	}
-	for _, r := range []*Request{{Kind: AskCreate}, NewDelete(time.Minute)} {
+	for _, r := range []*request.Request{{Kind: request.AskCreate}, request.NewDelete(time.Minute)} {
 		s.Apply(Event{Kind: Asked, Request: r, Now: now})
 	}
 	if now += 59 * second; enters("b") {

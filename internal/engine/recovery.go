@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/resync"
@@ -162,6 +163,6 @@ func (r *recovery) reclaim() {
 func (x *session) unstamp(sent document.Parts) {
 	known := func(c *document.Component) bool { return x.room.doc.Get([]byte(c.Key)) != nil }
 	if unknown := slices.DeleteFunc(slices.Clone(sent), known); len(unknown) > 0 {
-		x.room.out.sendDiff(x.id, newCorrection(0, unknown))
+		x.room.out.SendDiff(x.id, output.Correction(0, unknown))
 	}
 }

@@ -5,13 +5,14 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/undo"
 )
 
-// fromHistory carries out a restore or a revert that has a [Past].
+// fromHistory carries out a restore or a revert that has a [request.Past].
 func (c *call) fromHistory() {
 	record, do, revives := c.doc.Record(), c.restore, c.Past.Revives
-	if c.Kind == AskRevert { // a revert undoes a room's deletion only if its plan has seen that deletion
+	if c.Kind == request.AskRevert { // a revert undoes a room's deletion only if its plan has seen that deletion
 		do, revives = c.revert, revives && c.doc.Timestamp() <= c.Past.Upto
 	}
 	source := meta.Source{From: c.Past.From, Selection: c.Past.Undoes}
@@ -36,7 +37,7 @@ func (c *call) fromHistory() {
 	}
 }
 
-// restore carries out an [AskRestore].
+// restore carries out an [request.AskRestore].
 func (c *call) restore() {
 	to, keys := c.snapshot(), c.Keys
 	if to == nil {
@@ -59,7 +60,7 @@ func (c *call) restore() {
 	}
 }
 
-// revert carries out an [AskRevert]. Package undo decides what the revert changes.
+// revert carries out an [request.AskRevert]. Package undo decides what the revert changes.
 func (c *call) revert() {
 	wide := c.limits.has(withWideRestores)
 	recreated := c.Past.Revives && c.doc.Record().Deleted == 0 // a new room has the id of the deleted room

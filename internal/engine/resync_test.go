@@ -3,6 +3,8 @@ package engine
 import (
 	"fmt"
 	"testing"
+
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // crashed returns a room that has lost everything after its first change.
@@ -68,8 +70,8 @@ func TestAnswerBringsNothingBackAfterRestoreOrDeletion(t *testing.T) {
 	for name, replace := range map[string]func(*story){
 		"restore": func(s *story) { s.restore(`{"a":{"x":0}}`) },
 		"delete": func(s *story) {
-			s.ask(NewDelete(0))
-			s.ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":0,"state":{"a":{"x":0}}}`)})
+			s.ask(request.NewDelete(0))
+			s.ask(&request.Request{Kind: request.AskCreate, Text: []byte(`{"timestamp":0,"state":{"a":{"x":0}}}`)})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -93,7 +95,7 @@ func TestAnswerKeepsWhatClientsCannotHold(t *testing.T) {
 
 func TestImportedRoomIsFilledAndSkipsAhead(t *testing.T) {
 	s := &story{T: t, state: NewState(nil, Limits{}), now: 1e14, limits: Limits{}.WithDefaults()}
-	s.ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":4,"state":{"a":{"x":0}}}`)})
+	s.ask(&request.Request{Kind: request.AskCreate, Text: []byte(`{"timestamp":4,"state":{"a":{"x":0}}}`)})
 	s.write(`{"new":{"_exists":true}}`)
 	s.returns("ada", 5, ``)
 	s.hears("ada", `"resync","since":4`)
@@ -107,7 +109,7 @@ func TestFirstRulesTakeAnAnswerForAnEdit(t *testing.T) {
 	s.returns("ada", 3, ``)
 	s.answers("ada", `{"a":{"x":1}}`)
 	s.has(`{"a":{"x":1}}`)
-	if _, err := s.ask(&Request{Kind: AskRestore, Text: []byte(`{"timestamp":0,"state":{}}`)}).Outcome(); err != ErrUpgrading { //nolint:errorlint // it is not wrapped
+	if _, err := s.ask(&request.Request{Kind: request.AskRestore, Text: []byte(`{"timestamp":0,"state":{}}`)}).Outcome(); err != request.ErrUpgrading { //nolint:errorlint // it is not wrapped
 		t.Error(err)
 	}
 	s.has(`{"a":{"x":1}}`)
@@ -155,8 +157,8 @@ func TestAnswerDeletesNoSingleton(t *testing.T) {
 
 func TestRestoreDoesNotKeepALostSingletonOut(t *testing.T) {
 	s := tell(t, `{"SINGLETON/s":{"_exists":true,"x":1}}`)
-	s.ask(NewDelete(0))
-	s.ask(&Request{Kind: AskCreate})
+	s.ask(request.NewDelete(0))
+	s.ask(&request.Request{Kind: request.AskCreate})
 	s.crash()
 	s.restore(`{"a":{}}`)
 	s.returns("ada", 3, ``)

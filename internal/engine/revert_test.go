@@ -6,11 +6,12 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/undo"
 )
 
 // revertOf returns the request that undoes the only change after from.
-func revertOf(t *testing.T, from *document.Snapshot, entries string) *Request {
+func revertOf(t *testing.T, from *document.Snapshot, entries string) *request.Request {
 	u := undo.NewPlanner(nil)
 	u.Jump(from, false)
 	c := document.Change{Before: from.Timestamp(), Timestamp: from.Timestamp() + 1, Patches: []byte("[" + entries + "]")}
@@ -18,7 +19,7 @@ func revertOf(t *testing.T, from *document.Snapshot, entries string) *Request {
 		t.Fatal(err)
 	}
 	plan, _ := u.Plan()
-	return NewRevert(plan, Past{From: c.Timestamp, Upto: c.Timestamp}, "", false, Guard{})
+	return request.NewRevert(plan, request.Past{From: c.Timestamp, Upto: c.Timestamp}, "", false, request.Guard{})
 }
 
 func TestARevertMeansTheSameToAClient(t *testing.T) {
@@ -36,11 +37,11 @@ func TestARevertMeansTheSameToAClient(t *testing.T) {
 func TestARestoredRoomIsReportedAsCreated(t *testing.T) {
 	s := NewState(nil, Limits{})
 	s.Notify(meta.NoticeMark{})
-	ask := func(r *Request) []Notice { return noticed(s, Event{Kind: Asked, Request: r, Now: 1000}) }
-	ask(&Request{Kind: AskCreate})
-	ask(&Request{Kind: AskDelete, For: 1000})
-	r := &Request{Kind: AskRestore, Past: &Past{Revives: true}, Text: []byte(`{"timestamp":0,"state":{"a":{}}}`)}
-	if a := s.Apply(Event{Kind: Asked, Request: r, Now: 1000, Limits: &Limits{FirstRules: true}})[0].Answer; !errors.Is(a.Err(), ErrUpgrading) {
+	ask := func(r *request.Request) []Notice { return noticed(s, Event{Kind: Asked, Request: r, Now: 1000}) }
+	ask(&request.Request{Kind: request.AskCreate})
+	ask(&request.Request{Kind: request.AskDelete, For: 1000})
+	r := &request.Request{Kind: request.AskRestore, Past: &request.Past{Revives: true}, Text: []byte(`{"timestamp":0,"state":{"a":{}}}`)}
+	if a := s.Apply(Event{Kind: Asked, Request: r, Now: 1000, Limits: &Limits{FirstRules: true}})[0].Answer; !errors.Is(a.Err(), request.ErrUpgrading) {
 		t.Errorf("under the first rules: %v", a.Err())
 	}
 	if got := ask(r); len(got) != 1 || got[0].Kind != RoomCreated || s.Bars("ada", 1000) != nil {
@@ -49,7 +50,7 @@ func TestARestoredRoomIsReportedAsCreated(t *testing.T) {
 }
 
 func TestOnlyAWholeRestoreGivesUpLostChanges(t *testing.T) {
-	for want, r := range map[string]Restore{
+	for want, r := range map[string]request.Restore{
 		`{"a":{}}`:           {},
 		`{"a":{},"lost":{}}`: {OnlyDeleted: true},
 		`{"lost":{}}`:        {Keys: []string{"b"}},
@@ -58,7 +59,7 @@ func TestOnlyAWholeRestoreGivesUpLostChanges(t *testing.T) {
 		r.Document = s.state.doc.Snapshot()
 		s.write(`{"a":{"_exists":false}}`)
 		s.crash()
-		q, _ := NewRestore(r)
+		q, _ := request.NewRestore(r)
 		s.ask(q)
 		s.returns("ada", 9, ``)
 		s.answers("ada", `{"lost":{"_exists":true}}`)

@@ -1,6 +1,10 @@
 package engine
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/weftsync/weft/internal/engine/request"
+)
 
 func TestBackendWritesMeanTheSameToClients(t *testing.T) {
 	for write, sent := range map[string]string{
@@ -42,8 +46,8 @@ func TestSingletonOutlivesUndoAndRestore(t *testing.T) {
 func TestUpdateRevivesSingletonOfDeletedRoom(t *testing.T) {
 	s := tell(t, `{"SINGLETON/s":{"_exists":true,"_version":"v","title":"a"}}`)
 	s.handsOver = true
-	s.ask(NewDelete(0))
-	s.ask(&Request{Kind: AskCreate})
+	s.ask(request.NewDelete(0))
+	s.ask(&request.Request{Kind: request.AskCreate})
 	s.returns("ada", 1, `{"SINGLETON/s":{"title":"b"}}`)
 	s.has(`{"SINGLETON/s":{"_version":"v","title":"b"}}`)
 }

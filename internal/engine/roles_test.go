@@ -9,6 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rules"
 )
 
@@ -248,7 +249,7 @@ func TestReminderSendsOnlyDeletionsBackWhole(t *testing.T) {
 	s := classroom(t)
 	s.edits("ada", `{"u/b":{"_exists":true,"x":0}}`)
 	s.comes("bob", "student", 1, `{"t/b":{"x":1},"u/b":{"_exists":false},"u/c":{"_exists":true}}`)
-	s.ask(&Request{Kind: AskRemind, Client: "bob"})
+	s.ask(&request.Request{Kind: request.AskRemind, Client: "bob"})
 	s.hears("bob", `[{"t/b":{"x":0},"u/b":{"_exists":true,"x":0},"u/c":{"_exists":false}}]`)
 }
 
@@ -270,7 +271,7 @@ func TestCorrectionThatAnAnswerHidesIsSentAgain(t *testing.T) {
 
 // isCopied goes on in a copy of the room.
 func (s *story) isCopied() {
-	r, _ := NewCreate(s.state.doc.Snapshot())
+	r, _ := request.NewCreate(s.state.doc.Snapshot())
 	r.User, s.state = "copier", NewState(nil, Limits{})
 	s.ask(r)
 }
@@ -284,14 +285,14 @@ func TestAuthorsOutlastAllButAnErasure(t *testing.T) {
 	for _, step := range []func(){
 		func() { s.comes("ada", "", 0, `{"t/b":{"_exists":true},"old/c":{"_exists":true}}`) },
 		func() {
-			s.ask(&Request{Kind: AskWrite, Subject: "key", User: "cy", Text: []byte(`[{"n/b":{"_exists":true}}]`)})
+			s.ask(&request.Request{Kind: request.AskWrite, Subject: "key", User: "cy", Text: []byte(`[{"n/b":{"_exists":true}}]`)})
 		},
 		func() { s.comes("bob", "", 0, `{"t/b":{"_exists":false}}`) },
 		func() { s.edits("bob", `{"t/c":{"_exists":true}}`) },
 		func() {
 			from, _ := document.ParseSnapshot([]byte(`{"timestamp":1,"state":{"n/b":{},"old/b":{},"r/b":{}},"authors":{"n":"eve","r":"dan","old":"dan"}}`))
-			r, _ := NewRestore(Restore{Document: from})
-			want["r"], want["old"], r.Past = "dan", "dan", &Past{}
+			r, _ := request.NewRestore(request.Restore{Document: from})
+			want["r"], want["old"], r.Past = "dan", "dan", &request.Past{}
 			s.ask(r)
 		},
 	} {
@@ -319,17 +320,17 @@ func TestAuthorsOutlastAllButAnErasure(t *testing.T) {
 	s.comes("eve", "", now.Timestamp(), ``)
 	s.answers("eve", `{"n/b":{"_exists":true}}`)
 	s.credits(nil)
-	lost, _ := NewRecover(now)
+	lost, _ := request.NewRecover(now)
 	s.ask(lost)
 	s.credits(want)
 
-	s.ask(&Request{Kind: AskErase})
+	s.ask(&request.Request{Kind: request.AskErase})
 	s.credits(nil)
 }
 
 func TestHandWrittenRoomIsItsUsers(t *testing.T) {
 	s := &story{T: t, state: NewState(nil, Limits{}), limits: Limits{}.WithDefaults()}
-	s.ask(&Request{Kind: AskCreate, User: "ada", Text: []byte(`{"timestamp":0,"state":{"a/b":{},"SINGLETON/s":{}},"authors":["as","before"]}`)})
+	s.ask(&request.Request{Kind: request.AskCreate, User: "ada", Text: []byte(`{"timestamp":0,"state":{"a/b":{},"SINGLETON/s":{}},"authors":["as","before"]}`)})
 	s.credits(map[string]string{"a": "ada"})
 }
 

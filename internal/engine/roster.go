@@ -51,12 +51,12 @@ func (r *roster) kick(matches func(*session) bool, why protocol.Close) {
 
 func (s *State) join(e *Event) {
 	if len(s.roster.sessions) >= s.limits.MaxSessions {
-		s.out.close(e.Session, protocol.CloseRoomFull)
+		s.out.Close(e.Session, protocol.CloseRoomFull)
 		return
 	}
 	subject := AuthorOf(e.Grant)
 	if why := Bars(s, e.Client, s.moderated(subject), e.Now); why != nil {
-		s.out.close(e.Session, *why)
+		s.out.Close(e.Session, *why)
 		return
 	}
 	x := s.addSession(e.Session, e.Client, e.Grant)
@@ -66,7 +66,7 @@ func (s *State) join(e *Event) {
 	x.silent = s.limits.has(withCleanAnswers)
 	s.bind(x)
 	if d := s.presence.ofOthers(x.client); d != nil {
-		s.out.sendDiff(x.id, d)
+		s.out.SendDiff(x.id, d)
 	}
 	s.broadcastCount(x)
 	s.roster.announceJoin(&s.out, x)
@@ -129,6 +129,6 @@ func (s *State) regrant(x *session, g *Grant) {
 // hidden.
 func (s *State) broadcastCount(x *session) {
 	if !IsHidden(x.id) {
-		s.out.broadcast("", protocol.ClientCount(s.roster.visible()))
+		s.out.Broadcast("", protocol.ClientCount(s.roster.visible()))
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/policy"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rules"
 )
 
@@ -47,14 +48,14 @@ func TestCycleIsBrokenAtTheEarlierLink(t *testing.T) {
 func TestCycleOfABackend(t *testing.T) {
 	const cycle = `{"a/b":{"parent":"b"},"b/b":{"parent":"a"}}`
 	s := tell(t, frames).under(rules.Logged{Trees: blockTree})
-	if a := s.apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Text: []byte("[" + cycle + "]")}}); !errors.Is(a.Err(), rules.ErrBroken) || a.Info.Timestamp != 1 {
+	if a := s.apply(Event{Kind: Asked, Request: &request.Request{Kind: request.AskWrite, Text: []byte("[" + cycle + "]")}}); !errors.Is(a.Err(), rules.ErrBroken) || a.Info.Timestamp != 1 {
 		t.Errorf("a write: %v, at %d", a.Err(), a.Info.Timestamp)
 	}
-	if a := s.ask(&Request{Kind: AskRestore, Text: []byte(`{"timestamp":0,"state":` + cycle + `}`)}); len(a.Violations.Items) != 1 {
+	if a := s.ask(&request.Request{Kind: request.AskRestore, Text: []byte(`{"timestamp":0,"state":` + cycle + `}`)}); len(a.Violations.Items) != 1 {
 		t.Errorf("a restore lists %v", a.Violations)
 	}
 	s.has(`{"a/b":{"parent":"b"},"b/b":{"parent":null}}`)
-	if a := s.apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Text: []byte(`[{"b/b":{"parent":"a"}}]`)}}); !strings.Contains(fmt.Sprint(a.Err()), `"b/b"`) {
+	if a := s.apply(Event{Kind: Asked, Request: &request.Request{Kind: request.AskWrite, Text: []byte(`[{"b/b":{"parent":"a"}}]`)}}); !strings.Contains(fmt.Sprint(a.Err()), `"b/b"`) {
 		t.Errorf("the error does not name the link that was written: %v", a.Err())
 	}
 
@@ -112,7 +113,7 @@ func TestRepairCuresClients(t *testing.T) {
 	s := tell(t, `{"a/b":{"_exists":true,"parent":"a","on":null,"x":1},"a/x":{"_exists":true},"b/b":{"_exists":true},"c/b":{"_exists":true},"d/b":{"_exists":true}}`)
 	s.returns("ada", 1, ``)
 	r := policy.NewRepair(s.state.doc.Snapshot(), set, true)
-	s.under(set.Logged).ask(NewRepair(r))
+	s.under(set.Logged).ask(request.NewRepair(r))
 	s.has(`{"a/b":{"parent":null,"on":false},"b/b":{},"c/b":{}}`)
 	s.hears("ada", `"c/b":{"_exists":true}`)
 	s.returns("bob", 1, ``)

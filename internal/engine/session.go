@@ -9,6 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/clientview"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/resync"
+	"github.com/weftsync/weft/internal/engine/reword"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -28,7 +29,7 @@ type session struct {
 	presenceKeys map[string]bool
 	view         *clientview.View // nil if the session needs no workarounds
 	resync       *resync.Pending  // nil unless the session has yet to answer a resync
-	erasure      erasureFilter
+	erasure      reword.ErasureFilter
 	module       bool // the client has announced the browser module
 	halted       bool // an earlier owner has closed that module's session
 
@@ -64,12 +65,12 @@ func (x *session) viewOrNil() *clientview.View {
 	return x.view
 }
 
-func (x *session) send(f protocol.Frame) { x.room.out.send(x.id, f) }
+func (x *session) send(f protocol.Frame) { x.room.out.Send(x.id, f) }
 
 // close has the session's socket closed. The session stays in the room until its Leave event.
 func (x *session) close(why protocol.Close) {
 	x.cause = cmp.Or(x.cause, CauseLimit)
-	x.room.out.close(x.id, why)
+	x.room.out.Close(x.id, why)
 }
 
 // SessionInfo describes a session.

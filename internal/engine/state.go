@@ -6,7 +6,9 @@ import (
 	"github.com/weftsync/weft/internal/engine/clientview"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/policy"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rules"
 )
 
@@ -29,7 +31,7 @@ type State struct {
 	limits     *Limits
 	now        int64
 	before     int64 // the document's timestamp
-	out        outbox
+	out        output.Outbox
 	violations []rules.Violation
 	violator   string
 	merged     bool            // the event was the answer to a resync
@@ -55,18 +57,18 @@ func NewState(s *document.Snapshot, limits Limits) *State {
 
 // Apply applies an event and returns the effects to carry out, in order. They are valid until the
 // next call. An event from an unknown session only tells the room the time.
-func (s *State) Apply(e Event) []Effect { return s.Handle(&e) }
+func (s *State) Apply(e Event) []output.Effect { return s.Handle(&e) }
 
 // Handle is Apply without the copy. A socket's reader calls it, and must get by with 4 KiB of stack:
 // a larger stack is shrunk by every garbage collection, and grown again by the next message.
-func (s *State) Handle(e *Event) []Effect {
+func (s *State) Handle(e *Event) []output.Effect {
 	if s.notifier.enabled {
 		return s.notifier.apply(s, e)
 	}
 	return s.apply(e)
 }
 
-func (s *State) apply(e *Event) []Effect {
+func (s *State) apply(e *Event) []output.Effect {
 	x := s.roster.sessions[e.Session]
 	before := s.Version()
 	switch s.begin(e, x); {
@@ -85,13 +87,13 @@ func (s *State) apply(e *Event) []Effect {
 		s.end(e, x)
 	}
 	s.prepareRollback(before)
-	return s.out
+	return s.out.Effects
 }
 
 // begin resets the state that belongs to one event. x is the event's session, or nil.
 func (s *State) begin(e *Event, x *session) {
-	clear(s.out)
-	s.out, s.violations, s.limits, s.now, s.merged, s.assigned = s.out[:0], nil, e.Limits, e.Now, false, nil
+	s.out.Begin()
+	s.violations, s.limits, s.now, s.merged, s.assigned = nil, e.Limits, e.Now, false, nil
 	if s.limits == nil {
 		s.limits = &s.defaults
 	}
@@ -113,7 +115,7 @@ func (s *State) end(e *Event, writer *session) {
 	if s.assigned != nil {
 		s.sendNewMarks()
 	}
-	if e.Kind != Asked || e.Request.Kind == AskWrite || e.Request.Kind == AskNotice {
+	if e.Kind != Asked || e.Request.Kind == request.AskWrite || e.Request.Kind == request.AskNotice {
 		s.reviewHolds()
 	} else if !e.Request.Kind.Reads() { // it may have replaced the document
 		s.holds.current = false

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -77,7 +78,7 @@ var (
 )
 
 // effectsOf returns effects as text, so they can be compared and decoded after the next Apply.
-func effectsOf(effects []Effect) (list []string) {
+func effectsOf(effects []output.Effect) (list []string) {
 	for _, e := range effects {
 		switch {
 		case e.Close != nil:
@@ -220,7 +221,7 @@ func TestStateFollowsProtocol(t *testing.T) {
 // The same with a document that is loaded from a file and too large for inline diffs.
 func TestStateOnALargeDocument(t *testing.T) {
 	text := fmt.Sprintf(`{"timestamp":7,"state":{"a/B":{"_exists":true,"x":%q},"c/D":{"_exists":false},"old":{"_exists":true,"f1":1}},"timestamps":{"a/B":{"_exists":2,"x":7},"c/D":{"_exists":3,"x":3}}}`,
-		strings.Repeat("x", smallDocument))
+		strings.Repeat("x", output.Small))
 	begin, err := document.ParseSnapshot([]byte(text))
 	if err != nil {
 		t.Fatal(err)

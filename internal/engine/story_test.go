@@ -11,6 +11,8 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -28,19 +30,19 @@ type story struct {
 // tell starts a story in a room whose first change is patch.
 func tell(t *testing.T, entries string) *story {
 	s := &story{T: t, state: NewState(nil, Limits{}), now: 1e14, limits: Limits{}.WithDefaults()}
-	s.ask(&Request{Kind: AskCreate})
+	s.ask(&request.Request{Kind: request.AskCreate})
 	s.write(entries)
 	return s
 }
 
-func (s *story) apply(e Event) (a *Answer) {
+func (s *story) apply(e Event) (a *request.Answer) {
 	s.now += 10
 	e.Now, e.Limits, s.heard = s.now, &s.limits, nil
 	for _, effect := range s.state.Apply(e) {
 		if effect.Answer != nil {
 			a = effect.Answer
 		} else {
-			s.heard = append(s.heard, effectsOf([]Effect{effect})...)
+			s.heard = append(s.heard, effectsOf([]output.Effect{effect})...)
 		}
 	}
 	if s.handsOver {
@@ -53,7 +55,7 @@ func (s *story) apply(e Event) (a *Answer) {
 	return a
 }
 
-func (s *story) ask(r *Request) *Answer {
+func (s *story) ask(r *request.Request) *request.Answer {
 	s.Helper()
 	a := s.apply(Event{Kind: Asked, Request: r})
 	if a.Err() != nil {
@@ -64,12 +66,12 @@ func (s *story) ask(r *Request) *Answer {
 
 func (s *story) write(patches string) {
 	s.Helper()
-	s.ask(&Request{Kind: AskWrite, Text: []byte("[" + patches + "]")})
+	s.ask(&request.Request{Kind: request.AskWrite, Text: []byte("[" + patches + "]")})
 }
 
 func (s *story) restore(state string) {
 	s.Helper()
-	s.ask(&Request{Kind: AskRestore, Text: []byte(`{"timestamp":0,"state":` + state + `}`)})
+	s.ask(&request.Request{Kind: request.AskRestore, Text: []byte(`{"timestamp":0,"state":` + state + `}`)})
 }
 
 // crash makes the room skip the timestamps that it may have lost.

@@ -15,7 +15,9 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/undo"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
@@ -147,7 +149,7 @@ func (p *player) command(name, args string) {
 		last, offline, _ := strings.Cut(rest, " ")
 		p.command("send", fmt.Sprintf(`%s {"type":"reconnect","protocolVersion":2,"lastTimestamp":%s,"documentPatches":[%s]}`, session, last, offline))
 	case "ask":
-		r := new(Request)
+		r := new(request.Request)
 		r.Text = []byte(decodeStrictly(args, r))
 		p.apply(Event{Kind: Asked, Request: r})
 	case "write":
@@ -180,8 +182,8 @@ func (p *player) revert(subject string, late int) {
 	}
 	plan, kept := planner.Plan()
 	p.print("plan", fmt.Sprintf("%s, keeps %v", plan, kept))
-	past := Past{From: p.first.Timestamp(), Upto: planner.Timestamp(), Undoes: meta.Selection{Subject: subject, Last: planner.Timestamp()}}
-	p.apply(Event{Kind: Asked, Request: NewRevert(plan, past, "", false, Guard{})})
+	past := request.Past{From: p.first.Timestamp(), Upto: planner.Timestamp(), Undoes: meta.Selection{Subject: subject, Last: planner.Timestamp()}}
+	p.apply(Event{Kind: Asked, Request: request.NewRevert(plan, past, "", false, request.Guard{})})
 }
 
 func (p *player) apply(e Event) {
@@ -209,13 +211,13 @@ func (p *player) apply(e Event) {
 	}
 }
 
-func (p *player) printEffect(e Effect) {
+func (p *player) printEffect(e output.Effect) {
 	to := "to " + cmp.Or(e.To, strings.TrimSuffix("all but "+e.Except, " but "))
 	switch a := e.Answer; {
 	case e.Close != nil:
 		p.print(to, fmt.Sprint("close ", e.Close.Code, " ", e.Close.Reason))
 	case e.Diff != nil:
-		p.print(fmt.Sprintf("%s, later (%d, %d and %d bytes)", to, e.Diff.Size(), e.Diff.Bound(), e.Held()), strings.Join(effectsOf([]Effect{e}), ""))
+		p.print(fmt.Sprintf("%s, later (%d, %d and %d bytes)", to, e.Diff.Size(), e.Diff.Bound(), e.Held()), strings.Join(effectsOf([]output.Effect{e}), ""))
 	case a == nil && p.verbose && e.Frame.Soft():
 		p.print(to+", soft", string(e.Frame.Text()))
 	case a == nil:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -19,10 +20,10 @@ func TestTextThatIsNotUTF8EntersNoRoom(t *testing.T) {
 	if err := new(document.PageParser).Parse([]byte(`{"state":` + state + `}`)); !errors.Is(err, document.ErrBadSnapshot) {
 		t.Errorf("page: %v", err)
 	}
-	if _, err := NewWrite(Write{Patches: []byte("[" + state + "]")}, protocol.Limits{}); !errors.Is(err, patch.ErrMalformed) {
+	if _, err := request.NewWrite(request.Write{Patches: []byte("[" + state + "]")}, protocol.Limits{}); !errors.Is(err, patch.ErrMalformed) {
 		t.Errorf("write: %v", err)
 	}
-	if _, err := NewSay([]byte(state)); !errors.Is(err, patch.ErrMalformed) {
+	if _, err := request.NewSay([]byte(state)); !errors.Is(err, patch.ErrMalformed) {
 		t.Errorf("event: %v", err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // essence is a room without its gaps, of which every replay adds one.
@@ -38,7 +39,7 @@ func TestRandomStoriesSurviveKills(t *testing.T) {
 			saving := map[*liveRoom]func(){}
 			for step := range 60 {
 				r := enginetest.Pick(dice, rooms...)
-				ask := func(q engine.Request) { r.apply(engine.Event{Kind: engine.Asked, Request: &q}) }
+				ask := func(q request.Request) { r.apply(engine.Event{Kind: engine.Asked, Request: &q}) }
 				switch roll := dice.Roll(40); {
 				case roll < 8 && saving[r] == nil:
 					saving[r] = r.beginSave()
@@ -48,15 +49,15 @@ func TestRandomStoriesSurviveKills(t *testing.T) {
 				case roll == 8:
 					must(t, n.trim(t.Context(), dice.Roll(2) == 0))
 				case roll < 13:
-					ask(engine.Request{Kind: engine.AskWrite, Text: []byte(dice.Patches(true)), Key: fmt.Sprint(life, "-", step)})
+					ask(request.Request{Kind: request.AskWrite, Text: []byte(dice.Patches(true)), Key: fmt.Sprint(life, "-", step)})
 				case roll == 13:
-					ask(engine.Request{Kind: engine.AskModerate, Measure: &meta.Measure{Subject: "troll", Ban: true}, For: int64(dice.Roll(2))})
+					ask(request.Request{Kind: request.AskModerate, Measure: &meta.Measure{Subject: "troll", Ban: true}, For: int64(dice.Roll(2))})
 				case roll < 16:
-					ask(engine.Request{Kind: engine.AskBan, Client: fmt.Sprint(dice.Roll(3)), For: int64(dice.Roll(2))})
+					ask(request.Request{Kind: request.AskBan, Client: fmt.Sprint(dice.Roll(3)), For: int64(dice.Roll(2))})
 				case roll < 20:
-					ask(engine.Request{Kind: engine.AskCreate, Text: []byte(`{"timestamp":7,"state":{"t/Note":{"x":[1, 2]}}}`)})
+					ask(request.Request{Kind: request.AskCreate, Text: []byte(`{"timestamp":7,"state":{"t/Note":{"x":[1, 2]}}}`)})
 				case roll == 20:
-					ask(engine.Request{Kind: enginetest.Pick(dice, engine.AskDelete, engine.AskErase)})
+					ask(request.Request{Kind: enginetest.Pick(dice, request.AskDelete, request.AskErase)})
 					r.apply(engine.Event{Kind: engine.Leave})
 				default:
 					r.edit(dice.Patches(true))
@@ -85,7 +86,7 @@ func TestKeyedWritesAreLoggedOnce(t *testing.T) {
 	n := newNode(t).start()
 	r := n.room("a")
 	for i := range 200 {
-		r.apply(engine.Event{Kind: engine.Asked, Request: &engine.Request{Kind: engine.AskWrite, Text: []byte(`[{"a/B":{"_exists":true}}]`), Key: fmt.Sprint("key-", i)}})
+		r.apply(engine.Event{Kind: engine.Asked, Request: &request.Request{Kind: request.AskWrite, Text: []byte(`[{"a/B":{"_exists":true}}]`), Key: fmt.Sprint("key-", i)}})
 	}
 	if got := strings.Count(n.content("*.wal"), "key-"); got != 200 {
 		t.Errorf("200 keys stand %d times in the log", got)

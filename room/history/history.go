@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/budget"
 )
@@ -77,7 +77,7 @@ func (h *History) outline(ctx context.Context, room string, upto Moment) (Outlin
 		return Outline{}, err
 	}
 	o, err := h.config.Record.Outline(ctx, room)
-	if errors.Is(err, engine.ErrNoRoom) { // one that people have only looked at exists, but was never stored
+	if errors.Is(err, request.ErrNoRoom) { // one that people have only looked at exists, but was never stored
 		_, err = h.config.Rooms.Document(ctx, room, []string{""})
 		return Outline{Whole: true, unstored: true}, err
 	}
@@ -188,13 +188,13 @@ func (e *UnreadError) Error() string { return fmt.Sprint("the history is not ava
 
 // Is reports whether the cause is room.ErrDamaged. It hides any other, such as a time-out that is not the caller's.
 func (e *UnreadError) Is(target error) bool {
-	return target == engine.ErrDamaged && errors.Is(e.Why, target)
+	return target == request.ErrDamaged && errors.Is(e.Why, target)
 }
 
 // unread wraps an error of the record, unless that is its answer.
 func unread(err error) error {
 	if _, gone := errors.AsType[*GoneError](err); err == nil || gone ||
-		errors.Is(err, engine.ErrNoRoom) || errors.Is(err, ErrNoVersion) || errors.Is(err, ErrManyVersions) {
+		errors.Is(err, request.ErrNoRoom) || errors.Is(err, ErrNoVersion) || errors.Is(err, ErrManyVersions) {
 		return err
 	}
 	return &UnreadError{err}

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/undo"
 	"github.com/weftsync/weft/internal/rules"
 )
@@ -19,7 +19,7 @@ import (
 type plan struct {
 	text    []byte
 	skipped []string
-	past    engine.Past
+	past    request.Past
 	absent  []Author
 }
 
@@ -32,7 +32,7 @@ type planner struct {
 	absent   []Author // those of several authors who have made no change so far
 	outline  Outline
 	undo     *undo.Planner
-	past     engine.Past
+	past     request.Past
 	begun    bool    // the author has made a change
 	deletion *Change // of the room, if that is the last change so far
 	behind   bool    // undo has missed changes
@@ -79,7 +79,7 @@ func (h *History) plan(ctx context.Context, room string, span Span, authors []Au
 
 // replay returns a planner that has taken the history up to a moment.
 func (t *task) replay(ctx context.Context, o Outline, span Span, authors []Author, upto Moment) (p *planner, err error) {
-	p = &planner{task: t, Span: span, authors: selectionOf(authors...), outline: o, behind: true, past: engine.Past{From: o.Latest.Timestamp}}
+	p = &planner{task: t, Span: span, authors: selectionOf(authors...), outline: o, behind: true, past: request.Past{From: o.Latest.Timestamp}}
 	p.undo, p.unknown = undo.NewPlanner(rules.Current(t.config.Rooms.Rules)), map[string]meta.Touch{}
 	if len(authors) > 1 {
 		p.absent = slices.Clone(authors)
@@ -276,7 +276,7 @@ func (p *planner) grow(ctx context.Context) error {
 		_, earlier = p.undo.Size()
 	}
 	if earlier/2 > p.config.MaxDocumentBytes { // enough for a full room that was emptied, and then filled with deletions
-		return engine.ErrTooLarge
+		return request.ErrTooLarge
 	}
 	if size := document + earlier; size > p.afforded {
 		p.afforded = size + size/4

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // Restore says which moment to put a room back to.
@@ -50,7 +50,7 @@ func (h *History) Restore(ctx context.Context, room string, r Restore) (Restored
 
 // restoring returns the request for a restore. The task ends before that is sent, since loading the
 // room may need its memory.
-func (h *History) restoring(ctx context.Context, room string, r Restore) (*engine.Request, error) {
+func (h *History) restoring(ctx context.Context, room string, r Restore) (*request.Request, error) {
 	o, err := h.outline(ctx, room, r.At)
 	if err != nil {
 		return nil, err
@@ -64,19 +64,19 @@ func (h *History) restoring(ctx context.Context, room string, r Restore) (*engin
 	if err != nil {
 		return nil, err
 	}
-	q, err := engine.NewRestore(engine.Restore{
+	q, err := request.NewRestore(request.Restore{
 		Document: s, Keys: r.Keys, OnlyDeleted: r.OnlyDeleted, DryRun: r.DryRun, Client: r.Client, If: r.If, Key: r.Key, Body: r.Body,
 	})
 	if err == nil {
-		q.Past = &engine.Past{From: s.Timestamp(), Time: document.ChangedAt(s), Revives: true}
+		q.Past = &request.Past{From: s.Timestamp(), Time: document.ChangedAt(s), Revives: true}
 	}
 	return q, err
 }
 
 // replace sends a restore or a revert to its room.
-func (h *History) replace(ctx context.Context, room string, q *engine.Request) (done Restored, skipped []string, err error) {
+func (h *History) replace(ctx context.Context, room string, q *request.Request) (done Restored, skipped []string, err error) {
 	done, skipped, err = h.config.Rooms.Replace(ctx, room, q)
-	if errors.Is(err, engine.ErrErased) {
+	if errors.Is(err, request.ErrErased) {
 		var o Outline
 		if o, err = h.outline(ctx, room, Moment{}); err == nil {
 			err = &GoneError{o.Oldest}

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // Revert says whose changes to undo.
@@ -99,7 +99,7 @@ func (h *History) RevertAuthors(ctx context.Context, room string, r Revert, auth
 	if err != nil {
 		return Reverted{}, err
 	}
-	done, skipped, err := h.replace(ctx, room, engine.NewRevert(p.text, p.past, r.Client, r.DryRun, engine.Guard{If: r.If, Key: r.Key, Body: r.Body}))
+	done, skipped, err := h.replace(ctx, room, request.NewRevert(p.text, p.past, r.Client, r.DryRun, request.Guard{If: r.If, Key: r.Key, Body: r.Body}))
 	if err != nil {
 		return Reverted{}, err
 	}

@@ -6,10 +6,10 @@ import (
 	"net/http"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/budget"
 )
@@ -199,7 +199,7 @@ func (a *api) checkRoom(x *exchange, repair bool) error {
 		answer.Repairs = shownRepairs(&c.List)
 		c, err = a.driven.Check(ctx, x.room, false)
 	}
-	if errors.Is(err, engine.ErrChanged) {
+	if errors.Is(err, request.ErrChanged) {
 		return problem(http.StatusServiceUnavailable, "other writers keep changing what is to be repaired; try again")
 	} else if err != nil {
 		return err

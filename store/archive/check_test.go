@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	. "github.com/weftsync/weft/store/archive/internal/fixture"
@@ -15,7 +15,7 @@ func TestSampledCheck(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := NewSite(t)
 			o := s.Owner("r", nil)
-			o.Ask(&engine.Request{Kind: engine.AskCreate, Text: []byte(`{"timestamp":0,"state":{"a":{"x":1}}}`)}).Edit("true").Write()
+			o.Ask(&request.Request{Kind: request.AskCreate, Text: []byte(`{"timestamp":0,"state":{"a":{"x":1}}}`)}).Edit("true").Write()
 			Equals(t, "a check is due without two snapshots", s.DueCheck() != nil, false)
 			o.Edit("true")
 			o.Changes[0].Patches = bytes.ReplaceAll(o.Changes[0].Patches, []byte(`"true"`), []byte(`"`+name+`"`))
@@ -46,7 +46,7 @@ func moments(s *Site) (remember func(*Owner), find func()) {
 
 func TestMomentsAfterAChangeWithoutPatches(t *testing.T) {
 	imports := func(text string) func(*Owner) {
-		return func(o *Owner) { o.Ask(&engine.Request{Kind: engine.AskCreate, Text: []byte(text)}) }
+		return func(o *Owner) { o.Ask(&request.Request{Kind: request.AskCreate, Text: []byte(text)}) }
 	}
 	for name, begin := range map[string]func(*Owner){
 		"an import":                  imports(`{"timestamp":7,"state":{"a":{"x":1}}}`),
@@ -81,7 +81,7 @@ func TestMomentsAroundARollback(t *testing.T) {
 	remember(o.Edit("lost").Write())
 	remember(next.Edit("first"))
 	remember(next.Edit("second"))
-	request, err := engine.NewRecover(o.Snapshot())
+	request, err := request.NewRecover(o.Snapshot())
 	Succeeds(t, err)
 	remember(next.Ask(request))
 	u := next.Update()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 	. "github.com/weftsync/weft/store/archive/internal/fixture"
@@ -91,7 +92,7 @@ func TestDamageIsAnErrorThatNamesTheObject(t *testing.T) {
 func TestSummaries(t *testing.T) {
 	s := NewSite(t)
 	live := s.Owner("live", nil).Edit("a").Edit("b").Write()
-	s.Owner("deleted", nil).Edit("a").Ask(engine.NewDelete(0)).Write()
+	s.Owner("deleted", nil).Edit("a").Ask(request.NewDelete(0)).Write()
 	got, err := s.Summaries(t.Context(), []string{"live", "deleted", "none"})
 	Succeeds(t, err)
 	want, _ := engine.StoredInfo(live.Snapshot(), nil)

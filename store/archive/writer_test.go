@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 	. "github.com/weftsync/weft/store/archive/internal/fixture"
@@ -47,7 +47,7 @@ func TestRequestsOfAWriter(t *testing.T) {
 	s.WantRequests(0, 0, 0)
 	o.Successor().Write()
 	s.WantRequests(1, 0, 0)
-	o.Ask(engine.NewBan("mallory", time.Hour, "")).Write()
+	o.Ask(request.NewBan("mallory", time.Hour, "")).Write()
 	s.WantRequests(0, 1, 0)
 	o.Final()
 	s.WantRequests(3, 3, 0)
@@ -106,7 +106,7 @@ func TestCostOfADrag(t *testing.T) {
 
 func TestChangesAreRecordedInOrder(t *testing.T) {
 	s := NewSite(t)
-	o := s.Owner("r", nil).Edit("a").LargeEdit().Edit("b").Ask(engine.NewDelete(0)).Edit("c")
+	o := s.Owner("r", nil).Edit("a").LargeEdit().Edit("b").Ask(request.NewDelete(0)).Edit("c")
 	want, u := slices.Clone(o.Changes), o.Update()
 	o.Edit("beyond")
 	superseded := want[0]
@@ -121,7 +121,7 @@ func TestChangesAreRecordedInOrder(t *testing.T) {
 	if g := h.Segments[0]; g.From != 0 || g.To != last.Timestamp || g.Start != want[0].Time || g.End != last.Time || h.Snapshots[0].Time != last.Time {
 		t.Errorf("the head has %+v and %+v", g, h.Snapshots)
 	}
-	o.Write().Ask(engine.NewDelete(0)).Write().WantArchived()
+	o.Write().Ask(request.NewDelete(0)).Write().WantArchived()
 	Equals(t, "snapshots", len(s.Head("r").Snapshots), 1)
 	o.Final()
 	s.WantIntact()
@@ -158,10 +158,10 @@ func TestWhenASnapshotIsWritten(t *testing.T) {
 func TestImportWithoutATimestamp(t *testing.T) {
 	doc, err := room.ParseSnapshot([]byte(`{"timestamp":0,"state":{"a/note":{"_exists":true}}}`))
 	Succeeds(t, err)
-	create, err := engine.NewCreate(doc)
+	create, err := request.NewCreate(doc)
 	Succeeds(t, err)
 	s := NewSite(t)
-	s.Owner("r", nil).Ask(engine.NewBan("mallory", time.Hour, "")).Write().Ask(create).Edit("a").Write().WantArchived()
+	s.Owner("r", nil).Ask(request.NewBan("mallory", time.Hour, "")).Write().Ask(create).Edit("a").Write().WantArchived()
 	s.WantIntact()
 }
 
@@ -241,7 +241,7 @@ func TestHeadThatIsAhead(t *testing.T) {
 	a.WantArchived()
 	Equals(t, "place", lost.Place, archive.Place{Born: "born", Position: "3-0"})
 
-	r, err := engine.NewRecover(lost.Snapshot)
+	r, err := request.NewRecover(lost.Snapshot)
 	Succeeds(t, err)
 	u := b.Ask(r).Update()
 	u.Recovered = lost.Snapshot.Timestamp() + 1
@@ -265,7 +265,7 @@ func TestRecordThatIsAhead(t *testing.T) {
 	a := s.Owner("r", nil).Edit("a").Write()
 	b := a.Successor()
 	a.Entry = 9 // "10-0" is later than "9-0"
-	a.Ask(engine.NewBan("mallory", time.Hour, "")).Write()
+	a.Ask(request.NewBan("mallory", time.Hour, "")).Write()
 	u := b.Update()
 	u.Place.Position = "9-0"
 	Equals(t, "bans", len(wantAhead(t, b.Writer.Write(t.Context(), u)).Snapshot.Bans()), 1)

@@ -24,6 +24,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
@@ -276,7 +277,7 @@ func (n *node) open(id string) *resident {
 func (r *resident) document() *room.Snapshot { return r.state.Document().Snapshot() }
 
 // apply applies a request, and returns the document after it.
-func (r *resident) apply(q *engine.Request) *room.Snapshot {
+func (r *resident) apply(q *request.Request) *room.Snapshot {
 	r.applied = r.node.entry()
 	effects := r.state.Apply(engine.Event{Kind: engine.Asked, Request: q, Now: room.Clock(time.Now())})
 	r.node.site.check(effects[len(effects)-1].Answer.Err())
@@ -287,7 +288,7 @@ func (r *resident) apply(q *engine.Request) *room.Snapshot {
 func (r *resident) draw(key string) *room.Snapshot { return r.write(key, "") }
 
 func (r *resident) write(key, text string) *room.Snapshot {
-	return r.apply(must(engine.NewWrite(engine.Write{Patches: fmt.Appendf(nil, `[{%q:{"_exists":true,"text":"%s"}}]`, key, text)}, protocol.Limits{})))
+	return r.apply(must(request.NewWrite(request.Write{Patches: fmt.Appendf(nil, `[{%q:{"_exists":true,"text":"%s"}}]`, key, text)}, protocol.Limits{})))
 }
 
 // save stores a checkpoint.

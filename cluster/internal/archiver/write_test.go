@@ -12,6 +12,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -202,7 +203,7 @@ func TestAnErasureLeavesNoContentInTheTail(t *testing.T) {
 		if r.save(); !strings.Contains(s.tail("r"), "the secret") {
 			s.Fatalf("before the erasure, the tail is %q", s.tail("r"))
 		}
-		r.apply(&engine.Request{Kind: engine.AskErase})
+		r.apply(&request.Request{Kind: request.AskErase})
 		ended, cancel := context.WithCancel(s.ctx)
 		if cancel(); n.Flush(ended, "r") == nil {
 			s.Fatal("the first attempt has not failed")
@@ -245,7 +246,7 @@ func TestAnArchiveThatIsAheadGivesTheRoomItsChanges(t *testing.T) {
 		if got := n.recovered.Load(); textOf(got) != textOf(ahead) {
 			s.Fatalf("the room is given %s", textOf(got))
 		}
-		merged := r.apply(must(engine.NewRecover(ahead)))
+		merged := r.apply(must(request.NewRecover(ahead)))
 		r.save()
 		pass(interval)
 		s.wantArchived("r", merged)
@@ -257,7 +258,7 @@ func TestABanThatOnlyTheArchiveHasOutlastsLaterEdits(t *testing.T) {
 		a := s.start("a")
 		a.leaveUnused("r")
 		r, old := a.open("r"), a.open("r")
-		r.apply(engine.NewBan("eve", time.Hour, ""))
+		r.apply(request.NewBan("eve", time.Hour, ""))
 		r.save()
 		pass(interval)
 		old.save() // Redis goes back

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 )
 
@@ -201,7 +202,7 @@ func testStoreSizeOfDeletedRoom(x *storeTest) {
 	s := newRoomState(x)
 	s.fill(0, 2000, "1")
 	s.leave("writer")
-	s.Apply(engine.Event{Kind: engine.Asked, Request: &engine.Request{Kind: engine.AskDelete}})
+	s.Apply(engine.Event{Kind: engine.Asked, Request: &request.Request{Kind: request.AskDelete}})
 	x.save("r", s.checkpoint(), nil)
 	if size, err := x.store.Size(x.ctx, 7, "r"); err != nil || size != s.Document().Size() {
 		x.Errorf("size %d, %v; want %d", size, err, s.Document().Size())

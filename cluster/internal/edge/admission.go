@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
@@ -35,8 +35,8 @@ func needsAdmission(it *replog.Item) bool {
 	case it.Kind == replog.ItemLook: // loads no room
 		return false
 	case it.Kind == replog.ItemRequest && it.Urgent: // short, so cheap to parse
-		q, err := engine.ParseRequest(it.Text)
-		return err != nil || q.Kind.Unguarded() != engine.AskDelete && !engine.Moderates(q)
+		q, err := request.ParseRequest(it.Text)
+		return err != nil || q.Kind.Unguarded() != request.AskDelete && !request.Moderates(q)
 	}
 	return it.Kind != replog.ItemDisconnect && it.Kind != replog.ItemRegrant
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -55,7 +57,7 @@ type held struct {
 	frame protocol.Frame // zero for a place
 	reply bool
 	diff  bool
-	kind  engine.DiffKind
+	kind  output.DiffKind
 }
 
 func newSubscriber(e *Edge, p *partition, roomID string, o room.ConnectOptions) *subscriber {
@@ -114,7 +116,7 @@ func (s *subscriber) pass(h held) {
 
 // hold reserves a place for a large diff; later frames queue behind it. A session that asks again
 // before it has its answer is closed. The partition must be locked.
-func (s *subscriber) hold(kind engine.DiffKind) {
+func (s *subscriber) hold(kind output.DiffKind) {
 	if s.awaited&(1<<kind) != 0 {
 		s.edge.closeSubscriberLocked(s, closeMissed)
 		return
@@ -126,7 +128,7 @@ func (s *subscriber) hold(kind engine.DiffKind) {
 
 // built puts a diff in its place, and sends the backlog up to the first diff that is still missing.
 // The partition must be locked.
-func (s *subscriber) built(kind engine.DiffKind, diff protocol.Frame) {
+func (s *subscriber) built(kind output.DiffKind, diff protocol.Frame) {
 	if s.awaited&(1<<kind) == 0 {
 		return // the previous owner already sent it, or started to
 	}
@@ -228,7 +230,7 @@ func (s *subscriber) Regrant(g room.Grant) bool {
 }
 
 // Tell forwards a request to the room's owner, once the session has its large diffs.
-func (s *subscriber) Tell(q *engine.Request) {
+func (s *subscriber) Tell(q *request.Request) {
 	s.awaitDiffs()
 	s.edge.Send(s.partition.number, replog.Item{Kind: replog.ItemRequest, Room: s.Room, Text: q.Encode()})
 }

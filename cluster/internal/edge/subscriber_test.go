@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
@@ -38,7 +38,7 @@ func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
 }
 
 func TestDiffsMayArriveInAnyOrder(t *testing.T) {
-	for _, order := range [][]engine.DiffKind{{0, 1, 2}, {2, 1, 0}, {1, 1, 0, 0, 2}} {
+	for _, order := range [][]output.DiffKind{{0, 1, 2}, {2, 1, 0}, {1, 1, 0, 0, 2}} {
 		e, _ := offline(t, nil)
 		var socket clustertest.RecordingSocket
 		s, err := e.admit("r", room.ConnectOptions{Socket: &socket, Grant: writer})
@@ -47,7 +47,7 @@ func TestDiffsMayArriveInAnyOrder(t *testing.T) {
 		}
 		s.partition.mu.Lock()
 		e.deliverTo(s, &replog.Output{Joined: true})
-		for kind := range engine.DiffKind(3) {
+		for kind := range output.DiffKind(3) {
 			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.Session, kind), Hold: true})
 			e.deliverLocked(s.partition, &replog.Output{Room: "r", Frame: protocol.NewFrame([]byte{"abc"[kind]})})
 		}
@@ -76,7 +76,7 @@ func TestSecondCorrectionWaitsForTheFirst(t *testing.T) {
 		deliver := func(o replog.Output) {
 			s.partition.mu.Lock()
 			defer s.partition.mu.Unlock()
-			o.To = replog.DiffFor(s.Session, engine.DiffCorrection)
+			o.To = replog.DiffFor(s.Session, output.DiffCorrection)
 			e.deliverTo(s, &o)
 		}
 		deliver(replog.Output{Joined: true})

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
@@ -74,7 +74,7 @@ func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	pending("after both have left", 0)
 	p.tasks.Wait()
 
-	whole := engine.WholeDiff(p.replica.Rooms["r"].State.Document().Snapshot())
+	whole := output.WholeDiff(p.replica.Rooms["r"].State.Document().Snapshot())
 	p.out.diffs.want(&replog.Output{Edge: "e", Room: "r", To: replog.DocumentFor(1), Diff: whole})
 	leave("b")
 	pending("after a request, which has no session", 1)
@@ -115,7 +115,7 @@ func TestRoomsTakeTurnsToBuildDiffs(t *testing.T) {
 		p := newPartition(o, number, claimed{})
 		t.Cleanup(p.cancel)
 		for n := range diffs {
-			whole := engine.WholeDiff(p.replica.NewRoom("r", nil).State.Document().Snapshot())
+			whole := output.WholeDiff(p.replica.NewRoom("r", nil).State.Document().Snapshot())
 			p.out.diffs.want(&replog.Output{Edge: edge, Room: edge, To: replog.DocumentFor(n + 1), Diff: whole})
 		}
 		asked += int(diffs)

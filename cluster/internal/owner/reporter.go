@@ -9,7 +9,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/rules"
 )
@@ -71,8 +71,8 @@ func (r *reporter) requestNotices(rooms map[string]*replog.RoomReplica) {
 	for name, x := range rooms {
 		if x.State.Unreported() && time.Since(r.askedAt[name]) >= r.config.NoticeInterval {
 			r.askedAt[name] = time.Now()
-			request := engine.Request{Kind: engine.AskNotice}
-			r.config.Edge.Send(r.number, replog.Item{Kind: replog.ItemRequest, Room: name, Text: request.Encode()})
+			ask := request.Request{Kind: request.AskNotice}
+			r.config.Edge.Send(r.number, replog.Item{Kind: replog.ItemRequest, Room: name, Text: ask.Encode()})
 		}
 	}
 }

@@ -26,7 +26,7 @@ const (
 	ItemSessions                         // Ask; no session
 	ItemDisconnect                       // Close, Ask; without a code the session has left, and the reason is its [room.Cause]
 	itemLarge                            // encoding only: a message whose text is beside the log; Large, Length
-	ItemRequest                          // Text, a [engine.Request]; Ask; no session
+	ItemRequest                          // Text, a [request.Request]; Ask; no session
 	ItemLook                             // Ask; asks about a room only if it is in memory, or is a [MemoryQuestion]
 	itemLargeRequest                     // like itemLarge; Ask
 	itemOffer                            // encoding only: the Offer of the item that follows

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 )
 
@@ -28,8 +29,8 @@ type Recorded struct {
 
 // record reports an applied event that concerns the archive. was is the room's mark before it.
 func (r *RoomReplica) record(f *Replica, id ID, e *engine.Event, was document.Version) {
-	changed, erased := r.State.Version() != was, e.Request != nil && e.Request.Kind == engine.AskErase
-	urgent := erased || e.Request != nil && (e.Request.Kind == engine.AskArchive || e.Request.Kind == engine.AskRecover)
+	changed, erased := r.State.Version() != was, e.Request != nil && e.Request.Kind == request.AskErase
+	urgent := erased || e.Request != nil && (e.Request.Kind == request.AskArchive || e.Request.Kind == request.AskRecover)
 	if erased || f.config.Record && (changed || urgent) {
 		f.config.OnRecorded(id, &Recorded{Room: r.name, Changed: changed, Changes: slices.Clone(r.State.Changes()), Urgent: urgent, Erased: erased})
 	}

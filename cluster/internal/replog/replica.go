@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -122,7 +123,7 @@ type Output struct {
 	To     string // a session; empty: all of the room's sessions at the edge
 	Except string // a session that does not get it
 	Frame  protocol.Frame
-	Diff   *engine.Diff
+	Diff   *output.Diff
 	Close  *protocol.Close
 	Grant  *room.Grant // what the session may do from here on
 	Reply  *Reply      // answers a question from the edge; not for a session
@@ -152,7 +153,7 @@ type Reply struct {
 	Ask      uint64
 	Found    bool // the session exists, or the room is in memory
 	Sessions []room.SessionInfo
-	Answer   []byte // a [engine.Answer], or a list of the sessions' edges, as JSON
+	Answer   []byte // a [request.Answer], or a list of the sessions' edges, as JSON
 	Document []byte // the document read, as JSON; sent separately
 }
 
@@ -174,19 +175,19 @@ const askMark = "?"
 
 // DiffFor returns the recipient name for a session's large diff and for the Hold that announces it.
 // The name includes the kind, because diffs are built and sent in any order.
-func DiffFor(session string, kind engine.DiffKind) string { return diffMarks[kind] + session }
+func DiffFor(session string, kind output.DiffKind) string { return diffMarks[kind] + session }
 
 // SessionOf is the inverse of [DiffFor]. It returns any other name unchanged.
-func SessionOf(to string) (session string, kind engine.DiffKind) {
+func SessionOf(to string) (session string, kind output.DiffKind) {
 	for kind, mark := range diffMarks {
 		if session, ok := strings.CutPrefix(to, mark); ok && mark != "" {
-			return session, engine.DiffKind(kind)
+			return session, output.DiffKind(kind)
 		}
 	}
-	return to, engine.DiffDocument
+	return to, output.DiffDocument
 }
 
-var diffMarks = [...]string{engine.DiffPresence: askMark + "p", engine.DiffCorrection: askMark + "c"}
+var diffMarks = [...]string{output.DiffPresence: askMark + "p", output.DiffCorrection: askMark + "c"}
 
 // PartitionCheckpoint is a partition's state, excluding its rooms, at the position to which the log
 // has been trimmed.

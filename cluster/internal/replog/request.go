@@ -4,17 +4,19 @@ import (
 	"encoding/json"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/search"
 )
 
 // request executes a request that does not come from a session.
 func (r *RoomReplica) request(f *Replica, id ID, b *Batch, it *Item) []Output {
-	q := &engine.Request{Kind: engine.AskInfo}
+	q := &request.Request{Kind: request.AskInfo}
 	if it.Kind == ItemRequest {
 		text, ok := f.textOf(b.Edge, it)
 		if ok {
 			var err error
-			q, err = engine.ParseRequest(text)
+			q, err = request.ParseRequest(text)
 			ok = err == nil
 		}
 		if !ok {
@@ -29,9 +31,9 @@ func (r *RoomReplica) request(f *Replica, id ID, b *Batch, it *Item) []Output {
 	a := r.answer
 	r.answer = nil
 	if a.Snapshot != nil {
-		diff := engine.WholeDiff(a.Snapshot)
+		diff := output.WholeDiff(a.Snapshot)
 		if query := new(search.Query); json.Unmarshal(q.Text, query) == nil {
-			diff = engine.PartDiff(a.Snapshot, query.Narrow)
+			diff = output.PartDiff(a.Snapshot, query.Narrow)
 		}
 		return append(out, Output{
 			ID: id, Edge: b.Edge, Room: r.name, To: DocumentFor(it.Ask), Diff: diff, timestamp: r.timestamp(),

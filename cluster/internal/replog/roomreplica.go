@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -22,8 +23,8 @@ type RoomReplica struct {
 	EdgeOf   map[string]string // session → edge
 	edges    roomEdges
 	sent     Sent
-	answer   *engine.Answer // to the last request
-	outdated bool           // see [Replica.Outdate]
+	answer   *request.Answer // to the last request
+	outdated bool            // see [Replica.Outdate]
 	// Oldest is the time of the oldest document change that is not in the checkpoint, in log
 	// milliseconds, or 0 if there is none. next is the same for the latest checkpoint taken, which
 	// may not be stored yet.

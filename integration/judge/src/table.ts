@@ -100,17 +100,16 @@ export const table = {
     },
   },
   'singleton-returns': {
-    fault: 'a room loses a singleton or its deletion, and a restore or a new room lacks that singleton',
+    fault: 'a page resends a singleton that a later restore or a recreated room does not have',
     room: ({ key, field, expected, unchanged, before, cause }) => {
       if (key !== boardKey || (cause.kind !== 'resync' && cause.kind !== 'restore')) return false
       return field === '_exists' ? !expected : expected === blankBoard[field] && (unchanged || !(field in (before.snapshot.state[key] ?? {})))
     },
   },
-  'cleared-link-resent': { fault: 'two pages resend a parent that would form a cycle' },
-  'left-out-resent': { fault: 'an import leaves an entity out of a full room, and a page resends that entity' },
-  'dropped-component-resent': { limit: 'a page resends a deletion that was only a correction' },
 
   'value-repaired': { choice: "the repair of a wrong value, and how much of a reckless program's patch is stored" },
   'cycle-broken': { choice: 'the link that is cleared in a cycle' },
   'entity-left-out': { choice: 'the entities that are left out of a full room' },
+  'cleared-link-resent': { choice: "whether a link that was cleared in one page's answer comes back with the next answer" },
+  'left-out-resent': { choice: 'whether an entity that an import has left out comes back from a page, once it fits' },
 } satisfies Record<string, Allowance>

@@ -45,9 +45,9 @@ function isProvisional(moment: Moment, key: string, field: string, held: Moment)
 /** Returns the room's copy as it counts against the page that gets some entities back as their author. */
 export function yieldingTo(now: Moment, held: Moment, reclaims: (id: string) => boolean): Copy {
   const components = mapValues(now.copy.components, (c, key) => {
-    if (!reclaims(idOf(key)) || !(key in held.snapshot.state)) return c
-    const differs = (name: string) => !c!.values !== !held.view[key] || !equal(c!.values?.[name], held.view[key]?.[name])
-    return { ...c, edits: mapValues(c!.edits, (edit, name) => (differs(name) && isProvisional(now, key, name, held) ? 0 : edit)) }
+    if (!reclaims(idOf(key)) || !c?.values || !(key in held.snapshot.state)) return c
+    const differs = (name: string) => !held.view[key] || !equal(c.values![name], held.view[key][name])
+    return { ...c, edits: mapValues(c.edits, (edit, name) => (differs(name) && isProvisional(now, key, name, held) ? 0 : edit)) }
   })
   return { ...now.copy, components }
 }

@@ -121,8 +121,7 @@ export class RoomOracle {
     const deleted = (key: string) => Math.max(0, ...supplied.map((earlier) => componentOf(earlier.copy, key)).filter((c) => !c.values).map(lastEdit))
     const dropped = mapValues(filtered(answer, ({ _exists }, key) => _exists === false && !(key in pending)), (_, key) => ({ edits: { _exists: Math.max(copy.replaced, deleted(key)) } }))
     const offered = filtered(components, (c) => lastEdit(c!) > 0)
-    const stray = filtered(dropped, (c, key) => !offered[key] && lastEdit(c) > lastEdit(componentOf(this.model.room, key)) && this.allowances.use('dropped-component-resent'))
-    this.#fillIn(returned, { ...copy, components: { ...stray, ...offered } }, answer, after)
+    this.#fillIn(returned, { ...copy, components: { ...dropped, ...offered } }, answer, after)
     // A lost lock binds the pending edits only if the room has taken it. So they are judged by the room's other fields, which #judge checks.
     const [filled, stored] = [this.model.view, viewOf(after.state)]
     const alters = (key: string, name: string) => name in pending[key] && !equal(pending[key][name], this.now.view[key]?.[name])

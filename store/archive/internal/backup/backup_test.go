@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/store/archive"
@@ -76,12 +76,12 @@ func TestCopyTakesEveryContinuation(t *testing.T) {
 		"edits":           func(o *Owner) *Owner { return o.AddNotes("x").Write() },
 		"a segment":       func(o *Owner) *Owner { return o.AddNotes("x", "y").Final() },
 		"only a snapshot": (*Owner).Final,
-		"a deletion":      func(o *Owner) *Owner { return o.Ask(engine.NewDelete(time.Minute)).Write() },
+		"a deletion":      func(o *Owner) *Owner { return o.Ask(request.NewDelete(time.Minute)).Write() },
 		"an erasure":      func(o *Owner) *Owner { return o.Erase().Write().AddNotes("x").Write() },
 		"thinning":        expireAll,
 		"thinned edits":   func(o *Owner) *Owner { return expireAll(o.AddNotes("a", "x").Write()).AddNotes("y").Write() },
 		"a thinned deletion": func(o *Owner) *Owner {
-			return expireAll(o.Ask(engine.NewDelete(time.Minute)).Write()).AddNotes("x").Write()
+			return expireAll(o.Ask(request.NewDelete(time.Minute)).Write()).AddNotes("x").Write()
 		},
 		"volumes": func(o *Owner) *Owner {
 			for len(o.Site.Head("r").Volumes) < 2 {

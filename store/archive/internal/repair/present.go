@@ -10,6 +10,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
@@ -144,7 +145,7 @@ func (r *roomRepair) carryOverRecord(doc *room.Snapshot) (_ *room.Snapshot, err 
 	}
 	if known.Deleted() && !doc.Deleted() {
 		state := engine.NewState(doc.Forget(h.Timestamp), room.Limits{})
-		state.Apply(engine.Event{Kind: engine.Asked, Request: engine.NewDelete(0), Now: now})
+		state.Apply(engine.Event{Kind: engine.Asked, Request: request.NewDelete(0), Now: now})
 		doc = state.Document().Snapshot()
 	}
 	var record meta.Record

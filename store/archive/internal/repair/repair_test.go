@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/store/archive"
@@ -40,7 +40,7 @@ func notes(doc *room.Snapshot) (keys string) {
 func writeSampleRoom(s *Site) (o *Owner, keys map[string]string) {
 	o = s.Owner("r", nil).AddNotes("a").Write().AddNotes("b").Final()
 	s.SaveVersion("signed", history.Moment{})
-	o.AddNotes("c").LargeEdit().Write().AddNotes("d").LargeEdit().Write().AddNotes("e").Ask(engine.NewBan("eve", time.Hour, "")).Write()
+	o.AddNotes("c").LargeEdit().Write().AddNotes("d").LargeEdit().Write().AddNotes("e").Ask(request.NewBan("eve", time.Hour, "")).Write()
 	h, data := s.Head("r"), format.DataPrefix("r")
 	Equals(s.T, "snapshots and segments", [2]int{len(h.Snapshots), len(h.Segments)}, [2]int{2, 3})
 	return o, map[string]string{
@@ -154,7 +154,7 @@ func TestAnOlderBackupIsContinued(t *testing.T) {
 func TestRepairKeepsADeletion(t *testing.T) {
 	s := NewSite(t)
 	o, keys := writeSampleRoom(s)
-	o.Ask(engine.NewDelete(time.Hour)).Write()
+	o.Ask(request.NewDelete(time.Hour)).Write()
 	s.Damage(keys["segment"], "flipped")
 	run(s, repair.Options{})
 	doc := s.MustLoad("r")

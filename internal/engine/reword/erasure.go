@@ -1,4 +1,4 @@
-package engine
+package reword
 
 import (
 	"slices"
@@ -8,27 +8,27 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// erasureFilter keeps a client from writing erased content back into a room.
-type erasureFilter struct {
-	predates bool // the client was last here before the latest erasure
-	// toDrop has the sorted hashes of the keys that were dropped from the client's reconnect. The client's next patch
+// ErasureFilter keeps a client from writing erased content back into a room.
+type ErasureFilter struct {
+	Predates bool // the client was last here before the latest erasure
+	// ToDrop has the sorted hashes of the keys that were dropped from the client's reconnect. The client's next patch
 	// may repeat those edits. The list is never changed in place, because a checkpoint may share it.
-	toDrop []uint64
+	ToDrop []uint64
 }
 
-// maxToDrop bounds [erasureFilter.toDrop]. A full list stands for all keys.
+// maxToDrop bounds [ErasureFilter.ToDrop]. A full list stands for all keys.
 const maxToDrop = 4096
 
-// reconnected notes the last timestamp that the client has seen.
-func (f *erasureFilter) reconnected(d *document.Document, last float64) {
-	f.predates = last > 0 && last < float64(d.Record().Erased)
+// Reconnected notes the last timestamp that the client has seen.
+func (f *ErasureFilter) Reconnected(d *document.Document, last float64) {
+	f.Predates = last > 0 && last < float64(d.Record().Erased)
 }
 
-// filter removes the entries that may date from before an erasure, and has them corrected.
-func (f *erasureFilter) filter(d *document.Document, w *patch.Write) {
+// Filter removes the entries that may date from before an erasure, and has them corrected.
+func (f *ErasureFilter) Filter(d *document.Document, w *patch.Write) {
 	if w.From(patch.Offline) {
 		w.CorrectWhole(f.filterOffline(d, &w.Document)...)
-	} else if f.toDrop != nil || f.predates {
+	} else if f.ToDrop != nil || f.Predates {
 		w.CorrectWhole(f.filterEdit(d, &w.Document)...)
 	}
 }
@@ -36,27 +36,27 @@ func (f *erasureFilter) filter(d *document.Document, w *patch.Write) {
 // filterOffline drops all offline edits of a client that predates the erasure. Another client may have no timestamp
 // yet, or may have lost its socket while it was being corrected. If such a client writes an erased component, its
 // entries for erased components and erased singletons are dropped.
-func (f *erasureFilter) filterOffline(d *document.Document, l *protocol.List) (dropped protocol.ComponentPatches) {
-	if f.toDrop = nil; !f.predates && !writesErased(d, l) {
+func (f *ErasureFilter) filterOffline(d *document.Document, l *protocol.List) (dropped protocol.ComponentPatches) {
+	if f.ToDrop = nil; !f.Predates && !writesErased(d, l) {
 		return nil
 	}
-	dropped = patch.TakeOut(l, func(key []byte) bool { return f.predates || d.IsErased(d.Get(key)) })
+	dropped = patch.TakeOut(l, func(key []byte) bool { return f.Predates || d.IsErased(d.Get(key)) })
 	for _, p := range dropped[:min(len(dropped), maxToDrop)] {
-		f.toDrop = append(f.toDrop, patch.Hash(p.Key, nil))
+		f.ToDrop = append(f.ToDrop, patch.Hash(p.Key, nil))
 	}
-	slices.Sort(f.toDrop)
+	slices.Sort(f.ToDrop)
 	return dropped
 }
 
 // filterEdit drops the keys that were dropped from the preceding reconnect. A client that predates the erasure also
 // has unsent edits and an undo history. So if its patch writes any erased component, the whole patch is dropped.
-func (f *erasureFilter) filterEdit(d *document.Document, l *protocol.List) (dropped protocol.ComponentPatches) {
-	all := len(f.toDrop) == maxToDrop || f.predates && writesErased(d, l)
+func (f *ErasureFilter) filterEdit(d *document.Document, l *protocol.List) (dropped protocol.ComponentPatches) {
+	all := len(f.ToDrop) == maxToDrop || f.Predates && writesErased(d, l)
 	dropped = patch.TakeOut(l, func(key []byte) bool {
-		_, found := slices.BinarySearch(f.toDrop, patch.Hash(key, nil))
+		_, found := slices.BinarySearch(f.ToDrop, patch.Hash(key, nil))
 		return found || all
 	})
-	f.toDrop = nil
+	f.ToDrop = nil
 	return dropped
 }
 

@@ -1,4 +1,4 @@
-package engine
+package request
 
 import (
 	"encoding/json"
@@ -61,7 +61,8 @@ var ErrErased = errors.New("the room has been erased")
 // ErrDamaged means that an object of the archive differs from the object that was written.
 var ErrDamaged = errors.New("the room is damaged in the archive")
 
-const breaksRules = "breaks rules"
+// BreaksRules is the refusal of a request that has [Answer.Violations].
+const BreaksRules = "breaks rules"
 
 var refusals = map[string]error{
 	"no room": ErrNoRoom, "exists": ErrExists, "changed": ErrChanged, "key reused": ErrKeyReused, "too large": ErrTooLarge, "too many keys": ErrManyKeys,
@@ -74,7 +75,7 @@ func (a *Answer) Err() error {
 	switch {
 	case a.Refused == "":
 		return nil
-	case a.Refused == breaksRules && a.Violations.Items != nil:
+	case a.Refused == BreaksRules && a.Violations.Items != nil:
 		return &rules.Error{List: a.Violations}
 	case err == nil:
 		return errors.New(a.Refused)

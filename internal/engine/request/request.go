@@ -1,4 +1,6 @@
-package engine
+// Package request has what a backend can ask of a room, and the room's answers. Both are plain data, which a cluster stores
+// in its log. The engine carries a request out.
+package request
 
 import (
 	"bytes"
@@ -77,7 +79,7 @@ const (
 	AskBan     RequestKind = "ban"     // Client, For, Reason; a zero For lifts the ban
 	AskBans    RequestKind = "bans"
 	AskSay     RequestKind = "say"  // Text
-	AskNotice  RequestKind = "tell" // reports [State.Unreported] changes in a [Notice], not in the answer
+	AskNotice  RequestKind = "tell" // reports the latest changes in a notice, not in the answer
 
 	AskGuardedCreate RequestKind = "guarded create" // as AskCreate, and If, Key, Body
 	AskGuardedDelete RequestKind = "guarded delete" // as AskDelete, and If, Key, Body

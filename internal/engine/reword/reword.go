@@ -1,14 +1,5 @@
-package engine
-
-import (
-	"slices"
-
-	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
-)
-
+// Package reword changes the patches of a write before they are applied. It knows no session and no role.
+//
 // A client does not read a patch quite as the document does:
 //
 //   - It takes an entry with _exists: true for a whole component. It resets the fields that the entry
@@ -16,15 +7,30 @@ import (
 //   - It takes any other entry for an update, and never migrates that.
 //   - It ignores the deletion of a singleton, and goes on sending updates to it.
 //
-// So patches are reworded, before they are applied, until they mean the same to both. The result is stored and
+// So patches are reworded until they mean the same to both. The result is stored and
 // broadcast, so unlike the workarounds of package clientview, rewording cannot differ between sessions.
+package reword
+
+import (
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/value"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
 
 // maxCopied limits the bytes of a stored component or value that are copied into a client's write.
 const maxCopied = 64 << 10
 
-// keepSingletons rewords a write so that it deletes no singleton, and so that an update creates a singleton that is
+// Budget reports whether some stored bytes may be copied into the write, and counts them if so. Everyone is sent the result,
+// so every copy must ask.
+type Budget func(size int) bool
+
+// KeepSingletons rewords a write so that it deletes no singleton, and so that an update creates a singleton that is
 // missing. The writer may then show those singletons wrongly, so it is sent them.
-func keepSingletons(d *document.Document, w *patch.Write) {
+func KeepSingletons(d *document.Document, w *patch.Write, mayCopy Budget) {
 	l, byClient := &w.Document, !w.From(patch.Backend)
 	var reworded protocol.ComponentPatches
 	var created map[string]bool // by an earlier patch of the list
@@ -40,6 +46,11 @@ func keepSingletons(d *document.Document, w *patch.Write) {
 			createSingleton(d, p, c, byClient)
 		case was != protocol.Deletes:
 		case byClient && !missing && len(l.Patches) == 1 && c.FieldsSize() <= maxCopied:
+			if !mayCopy(c.TextSize()) {
+				deletes = true
+				reworded = append(reworded, protocol.ComponentPatch{Key: p.Key})
+				continue
+			}
 			p.Exists, p.Fields = protocol.Creates, c.AsFields() // a client's undo deletes singletons, and stores the tombstone
 		default:
 			deletes = true
@@ -73,9 +84,9 @@ func createSingleton(d *document.Document, p *protocol.ComponentPatch, dead *doc
 	}
 }
 
-// partsAsUpdates rewords a backend's write: an entry that creates only a part of an existing component becomes an
+// PartsAsUpdates rewords a backend's write: an entry that creates only a part of an existing component becomes an
 // update. Clients still need the whole component if the write sets its version, or creates it with a delta.
-func partsAsUpdates(d *document.Document, w *patch.Write) {
+func PartsAsUpdates(d *document.Document, w *patch.Write) {
 	l := &w.Document
 	repeated := repeatedKeys(l)
 	exists := map[string]bool{} // of the repeated keys, after the earlier patches of the list
@@ -103,10 +114,10 @@ func partsAsUpdates(d *document.Document, w *patch.Write) {
 	}
 }
 
-// clientPartsAsUpdates is partsAsUpdates for a client's write. The writer has taken a reworded entry for all of the
+// ClientPartsAsUpdates is PartsAsUpdates for a client's write. The writer has taken a reworded entry for all of the
 // component, so it is sent the component. A short message must not send much to everyone, so other clients get an
 // existing component whole only if it is small and its version changes.
-func clientPartsAsUpdates(d *document.Document, w *patch.Write) {
+func ClientPartsAsUpdates(d *document.Document, w *patch.Write, mayCopy Budget) {
 	l := &w.Document
 	repeated := repeatedKeys(l)
 	var exists map[string]bool // of the repeated keys, after the earlier patches of the list
@@ -126,12 +137,18 @@ func clientPartsAsUpdates(d *document.Document, w *patch.Write) {
 		if p.Exists == protocol.Deletes || !partial && !slices.ContainsFunc(p.Fields, patch.IsDelta) {
 			continue
 		}
+		size := 0 // of the whole component, besides the entry's own values
 		for i := range p.Fields {
 			if f := &p.Fields[i]; f.IsDelta && !d.Value(c, f.Name).Accepts(&f.Delta, value.FewUnwritten) {
-				filled += f.Delta.Len * len("0,")
+				size += f.Delta.Len * len("0,")
 			}
 		}
-		if filled <= maxCopied && (!alive || document.Migrates(d, c, p.Fields) && (c == nil || c.FieldsSize() <= maxCopied)) {
+		filled += size
+		if c != nil {
+			size += c.TextSize()
+		}
+		needsWhole := !alive || document.Migrates(d, c, p.Fields) && (c == nil || c.FieldsSize() <= maxCopied)
+		if needsWhole && filled <= maxCopied && mayCopy(size) {
 			w.ResendWhole = append(w.ResendWhole, string(p.Key))
 		}
 		if reworded = append(reworded, protocol.ComponentPatch{Key: p.Key}); alive {
@@ -146,14 +163,17 @@ func clientPartsAsUpdates(d *document.Document, w *patch.Write) {
 	}
 }
 
-// expandDeltasOnObjects replaces a delta by its result if the delta's list is stored as an object of indices. A client
+// ExpandDeltasOnObjects replaces a delta by its result if the delta's list is stored as an object of indices. A client
 // applies such a delta to the object's values, and the document to an empty list. The same goes for a missing list, for
 // which a client has a default or a refused value.
-func expandDeltasOnObjects(d *document.Document, l *protocol.List) {
+//
+// The list replaces the object, so the message that stored the object has paid for one expansion. Without that, values would be lost.
+func ExpandDeltasOnObjects(d *document.Document, l *protocol.List, mayCopy Budget) {
 	if l.Deltas == 0 {
 		return
 	}
 	repeated, written, expanded := repeatedKeys(l), map[string]map[string][]byte{}, false
+	var paid map[string]bool // the stored values of the repeated keys that have had that expansion
 	for _, p := range patch.Entries(l) {
 		earlier := written[string(p.Key)] // the values from the earlier patches of the list
 		if repeated[string(p.Key)] && (earlier == nil || p.Exists == protocol.Deletes) {
@@ -166,6 +186,12 @@ func expandDeltasOnObjects(d *document.Document, l *protocol.List) {
 				base := d.Value(d.Live(p.Key), f.Name)
 				if text, ok := earlier[string(f.Name)]; ok {
 					base = value.Of(string(text))
+				} else if earlier != nil {
+					field := slices.Concat(p.Key, f.Name)
+					if paid[string(field)] && !mayCopy(base.Len()) { // an earlier patch has deleted the value
+						base = value.Value{}
+					}
+					paid = patch.With(paid, field)
 				}
 				if base.IsZero() && p.Exists != protocol.Deletes && d.Live(p.Key) != nil {
 					base = value.Of("{}")
@@ -195,4 +221,38 @@ func repeatedKeys(l *protocol.List) map[string]bool {
 		repeated[string(p.Key)] = seen
 	}
 	return repeated
+}
+
+// AdoptRefusedFields handles the fields that the client's own node has left out because their values break the
+// rules. It moves them from the message's list of corrections to w.CorrectFields. Other clients would reset such a
+// field if a whole component lacked it, so a whole component gets the document's value instead.
+func AdoptRefusedFields(d *document.Document, w *patch.Write, mayCopy Budget) {
+	refused := map[string][]protocol.Field{}
+	for _, p := range patch.Entries(&w.Correct) {
+		if len(p.Fields) > 1 && string(p.Fields[0].Name) == string(rules.OnlyFields.Name) {
+			w.CorrectFields = append(w.CorrectFields, protocol.ComponentPatch{Key: p.Key, Fields: p.Fields[1:]})
+			refused[string(p.Key)], p.Key = p.Fields[1:], nil
+		}
+	}
+	if len(refused) == 0 {
+		return
+	}
+	patch.Omit(&w.Correct, func(p protocol.ComponentPatch) bool { return p.Key == nil })
+	for _, p := range patch.Entries(&w.Document) {
+		c, fields := d.Live(p.Key), refused[string(p.Key)]
+		if c == nil || p.Exists != protocol.Creates || fields == nil {
+			continue
+		}
+		has := map[string]bool{}
+		for _, f := range p.Fields {
+			has[string(f.Name)] = true
+		}
+		for _, f := range fields {
+			if v := d.Value(c, f.Name); !has[string(f.Name)] && !v.IsZero() && v.Len() <= maxCopied && mayCopy(len(f.Name)+v.Len()) {
+				p.Fields = append(slices.Clip(p.Fields), protocol.Field{Name: f.Name, Value: v.AppendJSON(nil)})
+			}
+		}
+		delete(refused, string(p.Key))
+	}
+	patch.Reencode(&w.Document)
 }

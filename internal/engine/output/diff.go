@@ -1,4 +1,4 @@
-package engine
+package output
 
 import (
 	"bytes"
@@ -20,7 +20,7 @@ type Diff struct {
 
 	// These are for DiffDocument.
 	snapshot *document.Snapshot
-	catchUp  catchUp
+	catchUp  CatchUp
 	whole    bool                      // build the snapshot's JSON instead of a message
 	part     func() *document.Snapshot // if set, its JSON is built instead
 
@@ -29,12 +29,15 @@ type Diff struct {
 	frame       func() protocol.Frame // builds the message once for all recipients
 }
 
-// smallDocument is the largest size for which a diff is built inline. A larger diff would block the
+// Small is the largest size for which a diff is built inline. A larger diff would block the
 // room's other sessions.
-const smallDocument = 256 << 10
+const Small = 256 << 10
 
 // WholeDiff returns a Diff for a snapshot's JSON, so that it is built the same way as large diffs.
 func WholeDiff(s *document.Snapshot) *Diff { return &Diff{snapshot: s, whole: true} }
+
+// CatchUpDiff returns a Diff for the message that answers a reconnect.
+func CatchUpDiff(s *document.Snapshot, c CatchUp) *Diff { return &Diff{snapshot: s, catchUp: c} }
 
 // PartDiff is [WholeDiff] for a part of a snapshot. narrow runs at most once, when the diff is sized or built.
 func PartDiff(s *document.Snapshot, narrow func(*document.Snapshot) *document.Snapshot) *Diff {
@@ -64,7 +67,7 @@ func (d *Diff) Frame() protocol.Frame {
 	case d.whole:
 		return protocol.Seal(document.AppendJSON(protocol.Begin(s.Size()+64), s))
 	default:
-		return d.catchUp.frame(document.ComponentsOf(s), s.Timestamp(), document.DiffSize(s, d.catchUp.Since))
+		return d.catchUp.Frame(document.ComponentsOf(s), s.Timestamp(), document.DiffSize(s, d.catchUp.Since))
 	}
 }
 
@@ -76,7 +79,7 @@ func (d *Diff) Size() int {
 	if d.kind != DiffDocument || d.whole {
 		return d.Bound()
 	}
-	return max(1, document.DiffSize(d.snapshot, d.catchUp.Since)+len(d.catchUp.presence))
+	return max(1, document.DiffSize(d.snapshot, d.catchUp.Since)+len(d.catchUp.Presence))
 }
 
 // Bound is like Size, but takes no time and may overestimate by far.
@@ -84,7 +87,7 @@ func (d *Diff) Bound() int {
 	if d.kind != DiffDocument {
 		return d.size
 	}
-	return d.snapshot.Size() + len(d.catchUp.presence)
+	return d.snapshot.Size() + len(d.catchUp.Presence)
 }
 
 // Same reports whether another diff of the same room yields the same message, so that it need only
@@ -96,12 +99,13 @@ func (d *Diff) Same(other *Diff) bool {
 	case d.whole:
 		return d.snapshot == other.snapshot
 	default:
-		return d.snapshot.Timestamp() == other.snapshot.Timestamp() && a.Since == b.Since && a.Expired == b.Expired && a.links == b.links && a.Whole == b.Whole &&
-			bytes.Equal(a.presence, b.presence)
+		return d.snapshot.Timestamp() == other.snapshot.Timestamp() && a.Since == b.Since && a.Expired == b.Expired && a.Links == b.Links && a.Whole == b.Whole &&
+			bytes.Equal(a.Presence, b.Presence)
 	}
 }
 
-func (d *Diff) isSmall() bool { return d.Size() <= smallDocument }
+// IsSmall reports whether a diff is built inline. Like the other functions on diffs, it is no method because those are public API.
+func IsSmall(d *Diff) bool { return d.Size() <= Small }
 
 // retained estimates the memory that the diff does not share with the room.
 func (d *Diff) retained() int {
@@ -109,52 +113,52 @@ func (d *Diff) retained() int {
 	if d.kind != DiffDocument {
 		return itself + pointer*d.parts
 	}
-	return itself + len(d.catchUp.presence) + pointer*len(document.ComponentsOf(d.snapshot))
+	return itself + len(d.catchUp.Presence) + pointer*len(document.ComponentsOf(d.snapshot))
 }
 
-// catchUp selects the content of the message that answers a reconnect.
-type catchUp struct {
+// CatchUp selects the content of the message that answers a reconnect.
+type CatchUp struct {
 	document.Missed
-	links     bool           // see [clientview.AppendLinks]
-	noParents document.Parts // see [clientview.View.MissingParents]; nil unless there are AsUpdates
-	presence  []byte         // an object, or nil
+	Links     bool           // see [clientview.AppendLinks]
+	NoParents document.Parts // see [clientview.View.MissingParents]; nil unless there are AsUpdates
+	Presence  []byte         // an object, or nil
 }
 
-// frame builds the message. size is the expected size of its document patch.
-func (c *catchUp) frame(components document.Components, timestamp int64, size int) protocol.Frame {
-	b := protocol.BeginPatch(serverID, size+size/16+len(c.presence)) // headroom avoids a copy for the last few bytes
+// Frame builds the message. size is the expected size of its document patch.
+func (c *CatchUp) Frame(components document.Components, timestamp int64, size int) protocol.Frame {
+	b := protocol.BeginPatch(serverID, size+size/16+len(c.Presence)) // headroom avoids a copy for the last few bytes
 	empty := len(b)
 	b = append(b, `,"documentPatches":[`...)
 	b, some := components.AppendDiff(b, c.Missed)
-	if some && c.links {
+	if some && c.Links {
 		b = clientview.AppendLinks(b, components, c.Since)
 	}
-	if some && c.noParents != nil {
-		b = c.noParents.AppendJSON(append(b, ','))
+	if some && c.NoParents != nil {
+		b = c.NoParents.AppendJSON(append(b, ','))
 	}
 	if some {
 		b = append(b, ']')
 		b = protocol.AppendTimestamp(b, timestamp)
 	} else {
 		b = b[:empty]
-		if c.presence == nil {
+		if c.Presence == nil {
 			return protocol.Frame{}
 		}
 	}
-	if c.presence != nil {
+	if c.Presence != nil {
 		b = append(b, `,"ephemeralPatches":[`...)
-		b = append(pieces.Append(b, c.presence), ']')
+		b = append(pieces.Append(b, c.Presence), ']')
 	}
 	return seal(append(b, '}'))
 }
 
-// newCorrection returns a message with the state of some components of the document.
-func newCorrection(timestamp int64, patches ...document.Parts) *Diff {
+// Correction returns a message with the state of some components of the document.
+func Correction(timestamp int64, patches ...document.Parts) *Diff {
 	return newPartsDiff(DiffCorrection, `,"documentPatches":[`, timestamp, patches)
 }
 
-// newPresenceDiff returns a message with the state of some components of presence.
-func newPresenceDiff(parts document.Parts) *Diff {
+// Presence returns a message with the state of some components of presence.
+func Presence(parts document.Parts) *Diff {
 	return newPartsDiff(DiffPresence, `,"ephemeralPatches":[`, 0, []document.Parts{parts})
 }
 
@@ -176,8 +180,8 @@ func newPartsDiff(kind DiffKind, member string, timestamp int64, patches []docum
 	return d
 }
 
-// presenceObject returns the patch of a [DiffPresence] as a JSON object, or nil if d is nil.
-func (d *Diff) presenceObject() []byte {
+// PresenceObject returns the patch of a [DiffPresence] as a JSON object, or nil if d is nil.
+func PresenceObject(d *Diff) []byte {
 	if d == nil {
 		return nil
 	}
