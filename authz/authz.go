@@ -149,5 +149,6 @@ func claimed(token string) room.Grant {
 		return room.Grant{}
 	}
 	subject, _ := jsonid.Text(claims.Sub)
-	return room.Grant{Subject: subject, Role: rolename.InJSON(claims.Role), Claims: text}
+	role, roles := rolename.InJSON(claims.Role)
+	return room.Grant{Subject: subject, Role: role, Roles: roles, Claims: text}
 }

@@ -21,7 +21,7 @@ func TestRolesReachTheOwner(t *testing.T) {
 		w := &witness{t: t}
 		var err error
 		w.session, err = n.Connect(ctx, roomID, room.ConnectOptions{
-			Client: "c", Socket: w, Grant: room.Grant{Permission: room.ReadWrite, Role: "teacher"},
+			Client: "c", Socket: w, Grant: room.Grant{Permission: room.ReadWrite, Roles: []string{"teacher"}},
 			OnTokenRefresh: func(r room.TokenRefresh) (room.Grant, error) {
 				return room.Grant{Permission: room.ReadWrite, Role: r.Token}, nil
 			},

@@ -33,6 +33,9 @@ const (
 //	// Role is the name of one of the rules' roles. If it is empty, also on a refresh, their
 //	// default role applies. A role that they lack only reads.
 //	Role string
+//	// Roles counts if Role is empty. The session gets the first role in the rules file that is
+//	// among them. If the rules have none of them, the session only reads.
+//	Roles []string
 //	// Claims is a JSON object with what the token says of its holder, for the rules' identity.
 //	// It is neither stored nor logged, and may be nil.
 //	Claims json.RawMessage

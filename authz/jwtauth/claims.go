@@ -30,7 +30,7 @@ type ClaimNames struct {
 	// By default a token works with any client id, so one client can impersonate another.
 	Client string
 	// Role names the claim with the session's role under the rules: "role". If it is absent or null,
-	// the default role applies. A value that is no name gives a role that no rules have.
+	// the default role applies. A list of names becomes [room.Grant.Roles]. Any other value gives a role that no rules have.
 	Role string
 }
 

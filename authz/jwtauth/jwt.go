@@ -290,7 +290,8 @@ func (j *Authorizer) grant(c claims, info authz.Info) (room.Grant, error) {
 	if err != nil {
 		return room.Grant{}, err
 	}
-	g := room.Grant{Permission: room.ReadOnly, Metadata: c.raw(j.names.Metadata), Role: rolename.InJSON(c.find(j.names.Role))}
+	g := room.Grant{Permission: room.ReadOnly, Metadata: c.raw(j.names.Metadata)}
+	g.Role, g.Roles = rolename.InJSON(c.find(j.names.Role))
 	if write {
 		g.Permission = room.ReadWrite
 	}

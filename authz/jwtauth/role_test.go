@@ -16,7 +16,7 @@ func TestRoleClaim(t *testing.T) {
 		value any
 		want  string
 	}{
-		{"teacher", "teacher"}, {"", ""}, {nil, ""}, {7, rolename.Invalid}, {false, rolename.Invalid}, {[]string{"teacher"}, rolename.Invalid},
+		{"teacher", "teacher"}, {"", ""}, {nil, ""}, {7, rolename.Invalid}, {false, rolename.Invalid}, {[]any{"teacher", 7}, rolename.Invalid},
 		{"\x00", rolename.Invalid}, {strings.Repeat("x", 1000), rolename.Invalid},
 	} {
 		token := authztest.Must(Mint(secret, MintConfig{Room: "r", TTL: time.Hour, Now: clock, Extra: map[string]any{"role": c.value, "name": "Ada"}}))

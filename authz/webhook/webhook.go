@@ -286,7 +286,8 @@ func webhookGrant(answer []byte) (room.Grant, error) {
 	if !body.Permissions.Valid() {
 		return room.Grant{}, errors.New(`answer's permissions must be "readonly" or "readwrite"`)
 	}
-	g := room.Grant{Permission: body.Permissions, Metadata: call.NotNull(body.Metadata), Role: rolename.InJSON(body.Role)}
+	g := room.Grant{Permission: body.Permissions, Metadata: call.NotNull(body.Metadata)}
+	g.Role, g.Roles = rolename.InJSON(body.Role)
 	if bytes.HasPrefix(body.Claims, []byte("{")) {
 		g.Claims = body.Claims
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -17,8 +18,16 @@ type bearer struct {
 	claims, metadata json.RawMessage
 }
 
-// Granted notes the grant that a session has from its authorizer.
-func (in *Inbound) Granted(r *Refresher, g engine.Grant) {
+// Granted notes the grant that a session has from its authorizer, and replaces a list of roles by one role.
+func (in *Inbound) Granted(r *Refresher, g *engine.Grant) {
+	if g.Role == "" && len(g.Roles) > 0 {
+		var defined []string
+		if set := rules.Current(in.config.Rules); set != nil {
+			defined = set.RoleOrder
+		}
+		g.Role = rolename.Choose(g.Roles, defined)
+	}
+	g.Roles = nil
 	if in.config.Rules == nil {
 		return
 	}
@@ -27,7 +36,7 @@ func (in *Inbound) Granted(r *Refresher, g engine.Grant) {
 			in.config.Logger.Warn("a session was authorized with an unknown role, so enforced rules let it only read", "error", err)
 		})
 	}
-	b := &bearer{engine.AuthorOf(g), g.Claims, g.Metadata}
+	b := &bearer{engine.AuthorOf(*g), g.Claims, g.Metadata}
 	if was := r.bearer.Load(); was != nil {
 		if b.subject = cmp.Or(b.subject, was.subject); b.metadata == nil {
 			b.metadata = was.metadata

@@ -302,7 +302,7 @@ func (r *Refresher) authorize(in *Inbound, s InboundSession, token string) bool 
 	r.forgetLocked()
 	r.mu.Unlock()
 	grant.Subject = engine.AuthorOf(grant)
-	in.Granted(r, grant)
+	in.Granted(r, &grant)
 	return s.Regrant(grant)
 }
 

@@ -32,6 +32,9 @@ type Grant struct {
 	Subject, TokenID string
 	// Role is the name of one of the rules' roles. If it is empty, their default role applies.
 	Role string
+	// Roles counts if Role is empty. The session gets the first role in the rules file that is among them. If the rules
+	// have none of them, the session can only read.
+	Roles []string
 	// Claims is a JSON object with what the token says of its holder, for the rules' identity. It is
 	// not stored, and may be nil.
 	Claims json.RawMessage

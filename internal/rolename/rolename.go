@@ -2,8 +2,10 @@
 package rolename
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -32,12 +34,25 @@ func Of(name string) string {
 	return name
 }
 
-// InJSON returns the role that a JSON value names. No value, null and "" name the default role.
-// Other applications use a claim called role too, so no value is an error.
-func InJSON(value []byte) string {
-	var name string
-	if len(value) > 0 && json.Unmarshal(value, &name) != nil {
-		return Invalid
+// InJSON returns the role that a JSON value names, or the roles if it is a list of names. No value, null, "" and [] name
+// the default role. Other applications use a claim called role too, so no value is an error.
+func InJSON(value []byte) (name string, list []string) {
+	if len(value) == 0 || json.Unmarshal(value, &name) == nil {
+		return Of(name), nil
 	}
-	return Of(name)
+	if json.Unmarshal(value, &list) != nil {
+		return Invalid, nil
+	}
+	return "", list
+}
+
+// Choose returns the first of the defined roles that a list has. If it has none of them, the result is a role
+// that is not defined. The list must not be empty.
+func Choose(list, defined []string) string {
+	for _, name := range defined {
+		if slices.Contains(list, name) {
+			return name
+		}
+	}
+	return Of(cmp.Or(list[0], Invalid))
 }

@@ -19,6 +19,7 @@ import (
 type Config struct {
 	Logged
 	Schema        map[string]Component // by name
+	RoleOrder     []string             // the names of the roles, as the file lists them
 	RefuseUnknown bool
 	OldestBuild   int
 	HTML, URLs    []Field

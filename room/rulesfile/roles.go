@@ -22,6 +22,7 @@ func (r *reader) roles(f yamlfile.Field) error {
 		if err := rolename.Check(named.Name); err != nil {
 			return wrong(named.Line, "the name of a role %w", err)
 		}
+		r.RoleOrder = append(r.RoleOrder, named.Name)
 		if r.Roles[named.Name], err = r.role(named); err != nil {
 			break
 		}
