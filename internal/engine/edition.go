@@ -39,6 +39,7 @@ const (
 	withRolesInResyncs edition = 5 // an answer counts only for what its role may write; earlier.go has what came before
 	withCopyBudget     edition = 5 // rewording copies only as much into a write as its message has paid for
 	withUsableMarks    edition = 5 // a session gets only the marks that its role can use
+	withOwnReceipts    edition = 5 // no tab's name leads to the receipt of another subject
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.

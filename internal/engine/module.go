@@ -47,11 +47,23 @@ func (x *session) greet() {
 	x.send(protocol.Seal(append(protocol.Begin(len(text)), text...)))
 }
 
-// receiptFor returns the receipt for a message whose id is TAB.NUMBER. For another id, its number is 0.
-func (x *session) receiptFor(id []byte) meta.Receipt {
+// receiptFor returns the receipt for a message whose id is TAB.NUMBER, and whether the room has applied that edit.
+// For another id, the receipt's number is 0.
+func (x *session) receiptFor(id []byte) (receipt meta.Receipt, repeated bool) {
 	tab, digits, _ := bytes.Cut(bytes.TrimSuffix(id, []byte(`"`)), []byte("."))
 	number, _ := strconv.ParseUint(string(digits), 10, 53)
-	return meta.Receipt{Tab: int64(patch.Hash(protocol.AppendQuoted(nil, x.subject), tab) % (1 << 53)), Number: int64(number)}
+	if number == 0 {
+		return meta.Receipt{}, false
+	}
+	receipts := x.room.doc.Record().Receipts
+	// The key of release 0.5 can be forged. It is still looked up, for an edit whose ack was lost in the upgrade.
+	receipt = meta.Receipt{Tab: int64(patch.Hash(protocol.AppendQuoted(nil, x.subject), tab) % (1 << 53)), Number: int64(number)}
+	repeated = meta.Covers(receipts, receipt)
+	if x.room.limits.has(withOwnReceipts) {
+		receipt.Tab = meta.TabKey(x.subject, tab)
+		repeated = repeated || meta.Covers(receipts, receipt)
+	}
+	return receipt, repeated
 }
 
 // receiveFromModule handles an edit of the module.
@@ -59,11 +71,12 @@ func (x *session) receiveFromModule(w *write) {
 	if x.cause != "" || x.halted { // a receipt for this edit would cover an earlier edit that was not applied
 		return
 	}
-	s, receipt, sent := x.room, x.receiptFor(w.ID), w.Document.Raw
+	s, sent := x.room, w.Document.Raw
+	receipt, repeated := x.receiptFor(w.ID)
 	var refused []rules.Violation
 	rewritten := len(w.Correct.Patches) > 0 || w.Refused != nil // by the client's node
 	switch {
-	case receipt.Number > 0 && meta.Covers(s.doc.Record().Receipts, receipt), patch.AnswersResync(w.Message):
+	case repeated, patch.AnswersResync(w.Message):
 		w.Document, w.Correct = protocol.List{}, protocol.List{}
 	case w.ReadOnly:
 		refused = refuseAll("readonly", "", &w.Document, &w.Correct)
