@@ -56,6 +56,7 @@ type client struct {
 	session room.Session
 	closed  bool
 	module  bool          // fixed like target; it fills a gap here
+	inParts bool          // fixed like module: it takes long messages in parts
 	old     atomic.Uint32 // countedAsOld and toldToRefresh; it needs no lock, and fills a gap here
 	expiry  *time.Timer
 	bearer  bearer
@@ -93,7 +94,7 @@ func (c *client) authorize(ctx context.Context, t admission, r *http.Request) (g
 // enter adds an authorized client to its room.
 func (c *client) enter(ctx context.Context, t admission, grant room.Grant) error {
 	c.mu.Lock() // for CloseBearers
-	c.target, c.module = t.target, t.module
+	c.target, c.module, c.inParts = t.target, t.module, t.inParts
 	c.mu.Unlock()
 	if c.outdated() {
 		return ErrConnectionClosed

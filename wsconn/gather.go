@@ -256,8 +256,8 @@ func (c *conn) gathered(slot int64, buffer *[]byte) {
 		if !more {
 			return
 		}
-		if c.compresses(data) {
-			c.tasks.Go(func() { c.write(c.compressed(data)) })
+		if c.compresses(data) || c.splits(data) {
+			c.writeInBackground(c.writeBatch, data)
 			return
 		}
 		n := c.net.WriteNow(data)
@@ -267,7 +267,7 @@ func (c *conn) gathered(slot int64, buffer *[]byte) {
 			if len(data) <= batchBytes { // data is in the buffer, which will be reused
 				rest = bytes.Clone(rest)
 			}
-			c.tasks.Go(func() { c.write(rest) })
+			c.writeInBackground(c.writeAll, rest)
 			return
 		}
 	}

@@ -26,6 +26,13 @@ func modulePong() protocol.Frame {
 	return protocol.Seal(append(protocol.Begin(len(text)), text...))
 }
 
+// confirmProgress tells the module that its long message is arriving, since the module's own ping waits behind that message.
+func (c *conn) confirmProgress(now int64) {
+	if c.client.module && c.partial.Load() > 0 && time.Duration(now-c.lastRead.Load()) <= 2*idleAfter {
+		c.Send(modulePong())
+	}
+}
+
 // refuseModule is [Server.refuse] by a close frame, which has the same label and text as the HTTP response.
 func (s *Server) refuseModule(w http.ResponseWriter, r *http.Request, no *refusal, t admission) {
 	s.noteRefusal(no, t)

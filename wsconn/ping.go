@@ -57,7 +57,7 @@ var pingFrame = ws.MustCompileFrame(ws.NewPingFrame(nil))
 
 func (s *Server) check(c *conn) {
 	now := s.now()
-	if since := c.writeSince.Load(); since != 0 && time.Duration(now-since) > s.config.WriteTimeout {
+	if c.stalled(now) {
 		c.abort(closedStalled)
 		return
 	}
@@ -65,6 +65,7 @@ func (s *Server) check(c *conn) {
 		c.closeGently(closeOld, closedOld)
 	}
 	c.client.checkBuild()
+	c.confirmProgress(now)
 	if c.grown.Load() && time.Duration(now-c.lastRead.Load()) > idleAfter {
 		c.interrupt()
 	}
@@ -77,6 +78,8 @@ func (s *Server) check(c *conn) {
 			c.pingSent.Store(0)
 		case c.handling.Load():
 			c.pingSent.Store(now + 1) // the room is keeping us from reading the pong
+		case c.writeSince.Load() != 0:
+			c.pingSent.Store(now + 1) // the ping waits behind a long write, which has its own timeout
 		case time.Duration(now-sent) > s.config.PongTimeout:
 			c.closeWith(protocol.CloseDeadPeer, closedDead)
 		}
@@ -87,6 +90,19 @@ func (s *Server) check(c *conn) {
 		c.pingSent.Store(now + 1)
 		c.ping()
 	}
+}
+
+// stalled reports whether a write has made no progress for too long. The buffers on the way drain in large steps, which hides
+// the progress of a slow line. So a browser module, which keeps pinging while parts arrive, is taken at its word.
+func (c *conn) stalled(now int64) bool {
+	since := c.writeSince.Load()
+	timeout := c.server.config.WriteTimeout
+	if since == 0 || time.Duration(now-since) <= timeout {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.client.inParts || c.closing || time.Duration(now-c.lastRead.Load()) > timeout
 }
 
 func (c *conn) ping() {

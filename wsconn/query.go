@@ -36,6 +36,7 @@ type admission struct {
 	subject string // empty until the token is accepted
 	refresh bool   // a connected client has sent a new token
 	module  bool   // the client is the browser module
+	inParts bool   // it takes long messages in parts
 }
 
 // ParseURL returns the query parameters of a connect URL, or of its path and
@@ -54,8 +55,9 @@ func ParseURL(raw string) (roomID, clientID, token string, err error) {
 // cannot be decoded are taken literally.
 func parseQuery(query string) (admission, error) {
 	// Clone the ids so that they do not keep the query alive, most of which is the token.
-	has := values(query, "roomId", "clientId", "token", "build", "weft")
+	has := values(query, "roomId", "clientId", "token", "build", "weft", "parts")
 	t := admission{target: target{room: strings.Clone(has[0]), client: strings.Clone(has[1]), build: parseBuild(has[3])}, token: has[2], module: has[4] == "1"}
+	t.inParts = t.module && has[5] == "1"
 	switch {
 	case t.room == "":
 		return t, &ConnectError{"missing-room-id", "Missing roomId query parameter"}

@@ -97,7 +97,7 @@ func (o *outbox) drop() {
 
 // take dequeues the data for the next write: either one frame that fills a write by itself, or a
 // run of small frames copied into the buffer. It also returns the number of frames.
-func (o *outbox) take(buffer *[]byte) (data []byte, frames int) {
+func (o *outbox) take(buffer *[]byte, goesAlone func(frame []byte) bool) (data []byte, frames int) {
 	data = (*buffer)[:0]
 	if o.answer != nil {
 		data, frames = append(data, o.answer...), 1
@@ -105,7 +105,7 @@ func (o *outbox) take(buffer *[]byte) (data []byte, frames int) {
 	}
 	for ; o.head < len(o.queue); frames++ {
 		size := len(o.queue[o.head])
-		if len(data)+size <= batchBytes {
+		if len(data)+size <= batchBytes && !goesAlone(o.queue[o.head]) {
 			data = append(data, o.pop()...)
 			continue
 		}
@@ -155,31 +155,53 @@ func (c *conn) gatherLocked(u urgency) (now bool) {
 
 func (c *conn) startLocked() {
 	c.writing, c.slot = true, 0
-	c.tasks.Go(func() { c.write(nil) })
+	c.tasks.Go(func() { c.write(false) })
 }
 
 var buffers = sync.Pool{New: func() any { b := make([]byte, 0, batchBytes); return &b }}
 
-// write is the writer goroutine. It finishes a partly written batch, then continues until the queue
-// is empty or holds too little to flush before the gathering time is over.
-func (c *conn) write(rest []byte) {
+// write is the writer goroutine. It continues until the queue is empty or holds too little to flush before the gathering
+// time is over. begun is true if the writer has written a batch already.
+func (c *conn) write(begun bool) {
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
-	for begun := rest != nil; ; begun = true {
-		if err := c.writeAll(rest); err != nil {
-			c.mu.Lock()
-			c.drop()
-			_ = c.net.Close() // wakes the reader
-			c.mu.Unlock()
-		}
-		var more bool
-		if rest, more = c.next(buffer, begun); !more {
+	for ; ; begun = true {
+		data, more := c.next(buffer, begun)
+		if !more {
 			return
 		}
-		if c.compresses(rest) {
-			rest = c.compressed(rest)
-		}
+		c.endIfFailed(c.writeBatch(data))
 	}
+}
+
+// writeBatch writes data from [conn.next] in the form that the peer has asked for.
+func (c *conn) writeBatch(data []byte) error {
+	if c.compresses(data) {
+		data = c.compressed(data)
+	}
+	if c.splits(data) {
+		return c.writeInParts(data)
+	}
+	return c.writeAll(data)
+}
+
+// writeInBackground starts the writer goroutine with a write that may block.
+func (c *conn) writeInBackground(first func([]byte) error, data []byte) {
+	c.tasks.Go(func() {
+		c.endIfFailed(first(data))
+		data = nil // it may be large, and the writer lives on
+		c.write(true)
+	})
+}
+
+func (c *conn) endIfFailed(err error) {
+	if err == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.drop()
+	_ = c.net.Close() // wakes the reader
 }
 
 // next dequeues the next batch, or stops the writer. begun is true after the writer's first batch.
@@ -206,7 +228,7 @@ func (c *conn) next(buffer *[]byte, begun bool) (data []byte, more bool) {
 		}
 	}
 	c.began = now
-	data, frames := c.take(buffer)
+	data, frames := c.take(buffer, c.splits)
 	if isLarge(data) {
 		c.current = data
 	}
