@@ -6,18 +6,13 @@ import { field } from '@woven-ecs/core'
 import { clearStorage, connect } from '../../../cmd/weft/npm/src/browser'
 import { Client } from '../../../cmd/weft/npm/src/browser/client'
 import { components, template } from './app'
-import { newBrowser, openTab, pass } from './browser/bench'
+import { joinedTab, newBrowser, openTab, pass } from './browser/bench'
 import { clock } from './browser/clock'
 import { promises } from './browser/module'
 import { token } from './site/site'
 
 const note = 'title/Note'
 const withNote = (fields: object) => ({ ...template, [note]: { ...template[note], ...fields } })
-async function joinedTab(...given: Parameters<typeof openTab>) {
-  const tab = await openTab(...given)
-  await tab.join()
-  return tab
-}
 
 type Tab = Awaited<ReturnType<typeof openTab>>
 const noToken = { getToken: () => Promise.reject(new Error('no network')) }
@@ -381,6 +376,17 @@ await test('bad components cost nothing else, a stored cycle is cut, and a link 
   assert.deepEqual([view['a/Frame'].name, view['a/Frame'].parent, view['b/Frame'].parent, view['pin/Pin'].to], ['kept', null, 'a', null])
   tab.hear({ type: 'patch', clientId: 'bob', documentPatches: [template], timestamp: 2 })
   assert.deepEqual([tab.frame()['pin/Pin'].to, tab.patches()], ['title', [{ 'pin/Pin': { text: 'edited' } }]])
+})
+
+await test('a board that fills most of the world is replaced whole', async () => {
+  const tab = await joinedTab()
+  const keys = (name: string) => Array.from({ length: tab.canvas.ctx.maxEntities * 0.55 }, (_, n) => `${name}${n}/Note`)
+  const notes = (name: string, _exists: boolean) => Object.fromEntries(keys(name).map((key) => [key, { _exists }]))
+  for (const [n, patch] of [notes('old', true), { ...notes('new', true), ...notes('old', false) }].entries()) {
+    tab.hear({ type: 'patch', clientId: 'backend', documentPatches: [patch], timestamp: n + 2 })
+    for (let frames = 0; frames < 6; frames++) await tab.canvas.runSystems().then(tab.frame)
+  }
+  assert.deepEqual([Object.keys(tab.frame()).filter((key) => /^(old|new)/.test(key)).sort(), tab.events], [keys('new').sort(), []])
 })
 
 await test('an edit is given up if it is too long, or from before an erasure', async () => {

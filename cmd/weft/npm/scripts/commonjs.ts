@@ -8,7 +8,7 @@ const onlyForCommand = /^(aliases|cli|modules|schema)\./
 for (const name of readdirSync('dist', { recursive: true, encoding: 'utf8' })) {
   if (onlyForCommand.test(name) || !name.includes('.')) continue
   const path = `dist/${name}`
-  const text = readFileSync(path, 'utf8').replace(/(['"]\.\.?\/[\w-]+)\.js(?=['"])/g, '$1.cjs')
+  const text = readFileSync(path, 'utf8').replace(/(['"]\.\.?\/[\w./-]+)\.js(?=['"])/g, '$1.cjs')
   if (name.endsWith('.d.ts')) writeFileSync(path.replace(/ts$/, 'cts'), text)
   if (name.endsWith('.js')) writeFileSync(path.replace(/js$/, 'cjs'), transformSync(text, { format: 'cjs', platform: 'node', define: { 'import.meta.url': '__filename' } }).code)
 }

@@ -1,20 +1,5 @@
 // Random names and ids.
 
-/**
- * Polyfills crypto.randomUUID for pages opened over plain http from another machine.
- * canvas-store calls it, but browsers provide it only in secure contexts.
- */
-export function provideRandomUUID(): void {
-  if (typeof crypto.randomUUID === 'function') return
-  crypto.randomUUID = () => {
-    const bytes = crypto.getRandomValues(new Uint8Array(16))
-    bytes[6] = (bytes[6]! & 0x0f) | 0x40
-    bytes[8] = (bytes[8]! & 0x3f) | 0x80
-    const hex = Array.from(bytes, (b) => b.toString(16).padStart(2, '0')).join('')
-    return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`
-  }
-}
-
 const moods = [
   'Amber', 'Brave', 'Calm', 'Clever', 'Cosy', 'Curious', 'Dapper', 'Early', 'Gentle', 'Golden', 'Happy', 'Jolly',
   'Keen', 'Kind', 'Lively', 'Lucky', 'Mellow', 'Merry', 'Nimble', 'Plucky', 'Quiet', 'Rosy', 'Sunny', 'Swift',

@@ -5,7 +5,6 @@ import './panels.css'
 import './tools.css'
 import './replay.css'
 import { Camera } from './camera'
-import { provideRandomUUID } from './ids'
 import { Keys } from './keys'
 import { loadMe } from './me'
 import { Notes } from './notes'
@@ -34,7 +33,6 @@ declare global {
 }
 
 async function start(): Promise<void> {
-  provideRandomUUID()
   const place = findPlace()
   const me = loadMe()
   const canvas = document.querySelector<HTMLCanvasElement>('#paper')!

@@ -1,7 +1,7 @@
 // The browser module on the judge's clock, with a test in the server's place.
 import { CanvasStore } from '@woven-ecs/canvas-store'
 import { Client } from '../../../../cmd/weft/npm/src/browser/client'
-import type { Platform } from '../../../../cmd/weft/npm/src/browser/platform'
+import type { Platform, TabEvent } from '../../../../cmd/weft/npm/src/browser/platform'
 import type { Options } from '../../../../cmd/weft/npm/src/browser/types'
 import { Board, Cursor, components, template } from '../app'
 import { token } from '../site/site'
@@ -20,7 +20,7 @@ export async function pass(milliseconds: number): Promise<void> {
 }
 
 /** Returns the parts of a browser that its tabs share. */
-export function newBrowser(): Pick<Platform, 'disk' | 'lock' | 'id'> {
+export function newBrowser(): Pick<Platform, 'disk' | 'lock' | 'id' | 'inflate'> {
   const [disk, locks] = [memoryDisk(), new Set<string>()]
   let tabs = 0
   return { id: () => `tab${tabs++}`, disk: () => Promise.resolve(disk), lock: (name) => Promise.resolve(locks.has(name) ? undefined : locks.add(name) && (() => void locks.delete(name))) }
@@ -33,13 +33,13 @@ export async function openTab({ browser = newBrowser(), build = components, init
   if (early) canvas.add(early)
   if (early) store.sync(canvas.ctx)
   const [sockets, sent, events] = [[] as (EventTarget & { at: number })[], [] as Frame[], [] as Record<string, unknown>[]]
-  let hide!: () => void
+  let happen!: (event: TabEvent) => void
   let clear!: (prefix: string) => void
   const client = new Client(store, { url: 'ws://127.0.0.1/', room: 'board', getToken: () => token('board', true, 'ada'), ...options }, {
     ...browser,
     random: () => 1,
     inherit: () => Promise.resolve(),
-    watch: (leaving) => (hide = leaving),
+    watch: (happened) => (happen = happened),
     watchClearing: (clearing) => (clear = clearing),
     socket() {
       const socket = Object.assign(new EventTarget(), { at: clock.now, send: (text: string) => sent.push(JSON.parse(text) as Frame), close() {} })
@@ -57,7 +57,8 @@ export async function openTab({ browser = newBrowser(), build = components, init
   }
   await promises()
   return {
-    store, canvas, client, sockets, sent, events, hide, clear, hear, frame,
+    store, canvas, client, sockets, sent, events, happen, clear, fire, hear, frame,
+    hide: () => happen('hidden'),
     /** Returns the document patches that were sent since the last call. */
     patches: () => sent.splice(0).flatMap(({ documentPatches = [] }) => documentPatches),
     end: (code: number, reason = '') => fire('close', { code, reason }),
@@ -77,4 +78,10 @@ export async function openTab({ browser = newBrowser(), build = components, init
       return frame()
     },
   }
+}
+
+export async function joinedTab(...given: Parameters<typeof openTab>) {
+  const tab = await openTab(...given)
+  await tab.join()
+  return tab
 }

@@ -1,7 +1,7 @@
 // A page's ECS world, edited and read by the document's keys.
 import { Synced } from '@woven-ecs/canvas-store'
 import type { AnyCanvasComponentDef } from '@woven-ecs/canvas-store'
-import { World, addComponent, createEntity, hasComponent, removeComponent, removeEntity } from '@woven-ecs/core'
+import { World, addComponent, createEntity, defineSystem, hasComponent, removeComponent, removeEntity } from '@woven-ecs/core'
 import type { Context } from '@woven-ecs/core'
 import { Board, Cursor, boardKey, schema } from '../app'
 import { idOf, isLink, kindOf, mapValues } from '../view'
@@ -13,10 +13,13 @@ export interface Ids {
   entityToStableId: Map<number, string>
 }
 
+const idle = defineSystem(() => {})
+
 export class Canvas {
   readonly ctx: Context
   /** The world as it was last drawn. */
   view: View = {}
+  readonly #world: World
   #drawnAt = -1
   #cursor?: number
   #moves = 0
@@ -25,7 +28,13 @@ export class Canvas {
     readonly components: Record<string, AnyCanvasComponentDef>,
     readonly ids: Ids,
   ) {
-    this.ctx = new World([...Object.values(components), Cursor, Board, Synced], { maxEntities: 256, maxEvents: 1024, threads: 1 })._getContext()
+    this.#world = new World([...Object.values(components), Cursor, Board, Synced], { maxEntities: 256, maxEvents: 4096, threads: 1 })
+    this.ctx = this.#world._getContext()
+  }
+
+  /** The world frees the slots of removed entities only while systems run. */
+  runSystems(): Promise<void> {
+    return this.#world.execute(idle)
   }
 
   /** Reads every component if any has changed, and reports whether it did. Reading clears the links to removed entities. */

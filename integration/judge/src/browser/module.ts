@@ -1,7 +1,8 @@
 // A page with @weftsync/weft/browser in place of the published socket and persistence.
 import { CanvasStore } from '@woven-ecs/canvas-store'
 import { Client } from '../../../../cmd/weft/npm/src/browser/client'
-import type { Disk, Platform, Writes } from '../../../../cmd/weft/npm/src/browser/platform'
+import type { Disk, Writes } from '../../../../cmd/weft/npm/src/browser/disk'
+import type { Platform } from '../../../../cmd/weft/npm/src/browser/platform'
 import { Board, Cursor, components, defaultRole, laxComponents } from '../app'
 import { Failure } from '../failure'
 import type { Frame } from '../site/site'
@@ -22,7 +23,13 @@ export function memoryDisk(): Disk {
     }
     return Promise.resolve()
   }
-  return { write, read: (prefix) => Promise.resolve(below(prefix).map((key) => [key, structuredClone(values.get(key))])), update: (key, decide) => write(decide(values.get(key))) }
+  return {
+    write,
+    read: (prefix) => Promise.resolve(below(prefix).map((key) => [key, structuredClone(values.get(key))])),
+    firstKey: (from) => Promise.resolve(below('').find((key) => key >= from)),
+    update: (key, decide) => write(decide(values.get(key))),
+    close() {},
+  }
 }
 
 export class ModulePage extends Page {
@@ -44,8 +51,8 @@ export class ModulePage extends Page {
   }
 
   override get busy(): boolean {
-    const { state, screen, pause } = this.#client
-    return (this.online && (state.status !== 'saved' || !!pause)) || (!this.hidden && (screen.dirty.size > 0 || this.insides.historyAdapter.dirty))
+    const { state, frames, pause } = this.#client
+    return (this.online && (state.status !== 'saved' || !!pause)) || (!this.hidden && (frames.screen.dirty.size > 0 || this.insides.historyAdapter.dirty))
   }
 
   override async load(initialState?: Patch): Promise<void> {

@@ -1,11 +1,15 @@
 // @weftsync/weft/browser: connects a CanvasStore to a room. Start reading at client.ts.
+import { prefixOf } from './boards.js'
 import { Client } from './client.js'
 import { dropUnstored } from './keeper.js'
 import { announceClearing, browser } from './platform.js'
-import { prefixOf } from './storage.js'
-import type { Options, Room } from './types.js'
+import type { Options, Room, SendOptions, UnsentWork } from './types.js'
+import { listUnsent, sendUnsent } from './unsent.js'
+import { provideRandomUUID } from './uuid.js'
 
 export type * from './types.js'
+
+provideRandomUUID() // the editor needs it as soon as it is imported
 
 /** Connects an initialized CanvasStore that has neither the option `websocket` nor `persistence`. */
 export function connect(store: object, options: Options): Room {
@@ -31,6 +35,16 @@ export function connect(store: object, options: Options): Room {
   }
 }
 
+/** Lists the boards on which this browser holds a user's unsent edits, or those of all users, oldest first. */
+export function listUnsentWork(user?: string): Promise<UnsentWork[]> {
+  return listUnsent(browser(), user === undefined ? undefined : String(user))
+}
+
+/** Sends a user's unsent edits on all boards without opening them, and returns the boards whose work is still unsent. */
+export function sendUnsentWork(options: SendOptions): Promise<UnsentWork[]> {
+  return sendUnsent(browser(), options)
+}
+
 /** Deletes a user's boards and unsent work from this browser, or those of all users. It closes their rooms in all tabs. */
 export async function clearStorage(user?: string): Promise<void> {
   const prefix = user === undefined ? prefixOf() : prefixOf(user)
@@ -38,4 +52,5 @@ export async function clearStorage(user?: string): Promise<void> {
   dropUnstored(prefix)
   const disk = await browser().disk().catch(() => undefined)
   await disk?.write([[prefix]])
+  disk?.close()
 }

@@ -1,5 +1,5 @@
 // All that the module needs of the private parts of canvas-store 2.0 and of its ECS world.
-import { isSingleton, entityOf } from './patch.js'
+import { isSingleton, entityOf, nameOf } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Def } from './schema.js'
 
@@ -18,12 +18,15 @@ interface Adapter {
 }
 
 interface Context {
+  /** Its buffer has a word of its own, and then a set bit for each free slot. */
+  pool: { getBuffer(): ArrayBufferLike; getSize(): number }
   entityBuffer: { markDead(entity: number): void; hasComponent(entity: number, id: number): boolean; removeComponentFromEntity(entity: number, id: number): void }
   eventBuffer: { pushRemoved(entity: number): void; pushComponentRemoved(entity: number, id: number): void }
 }
 
 interface WorldDef extends Def {
   snapshot(ctx: Context, entity?: number): Fields
+  patch(ctx: Context, entity: number, fields: Fields): void
   _getComponentId(ctx: Context): number
 }
 
@@ -31,6 +34,7 @@ interface Store {
   options?: { websocket?: unknown; persistence?: unknown; initialState?: Patch }
   adapters: Adapter[]
   pendingInitialState: Patch | null
+  historyAdapter: { pendingForward: Patch; commitPendingDelta(): void } | null
   ecsAdapter: Adapter & {
     ctx: Context
     components: WorldDef[]
@@ -54,6 +58,9 @@ function faultOf({ options, adapters, ecsAdapter, pendingInitialState }: Partial
   return adapters[0] === ecsAdapter ? undefined : 'this store is still connected, or has been connected to another room; close its room first, and create a store for each room'
 }
 
+/** The share of a world's slots that the application needs for its passing entities, such as commands and handles. */
+const reservedShare = 0.02
+
 export type Insides = ReturnType<typeof insidesOf>
 
 export function insidesOf(canvasStore: object) {
@@ -62,6 +69,16 @@ export function insidesOf(canvasStore: object) {
   if (fault) throw new TypeError(`weft: ${fault}`)
   const { ecsAdapter: ecs, adapters } = store
   const push = (patch: Patch) => ecs.push([{ patch, origin: origins.room, syncBehavior: 'document' }])
+
+  /** Finds a component of an entity in the world, whether it is synced or not. */
+  function find(id: string, name: string) {
+    const entity = ecs.stableIdToEntity.get(id)
+    const def = ecs.components.find((def) => def.name === name)
+    if (entity === undefined || !def) return undefined
+    const component = def._getComponentId(ecs.ctx)
+    return ecs.ctx.entityBuffer.hasComponent(entity, component) ? { entity, def, component } : undefined
+  }
+
   return {
     defs: [...ecs.components, ...ecs.singletons] as Def[],
     /** The components as the world had them after the last frame. */
@@ -87,6 +104,26 @@ export function insidesOf(canvasStore: object) {
 
     tellHistory: (mutations: Mutation[]): void => adapters.slice(1).forEach((adapter) => adapter.push(mutations)),
 
+    /** Ends the current step of the undo history, unless that step has created this component. */
+    endStepUnlessItCreates(key: string): void {
+      if (!store.historyAdapter?.pendingForward[key]?._exists) store.historyAdapter?.commitPendingDelta()
+    },
+
+    idOf: (entity: number): string | undefined => ecs.entityToStableId.get(entity),
+    hasEntity: (id: string): boolean => ecs.stableIdToEntity.has(id),
+    has: (id: string, name: string): boolean => find(id, name) !== undefined,
+    singleton: (name: string): Fields | undefined => ecs.singletons.find((def) => def.name === name)?.snapshot(ecs.ctx),
+
+    /** Reports whether another entity would take a slot that the application may need. */
+    isCrowded(): boolean {
+      let needed = ecs.ctx.pool.getSize() * reservedShare
+      for (let word of new Int32Array(ecs.ctx.pool.getBuffer(), 4)) {
+        for (; word !== 0; word &= word - 1) needed--
+        if (needed < 0) return false
+      }
+      return true
+    },
+
     /** Returns a singleton as the world has it. */
     read: (def: Def): Fields => ecs.translateRefsOutbound(def, (def as WorldDef).snapshot(ecs.ctx)),
 
@@ -110,11 +147,17 @@ export function insidesOf(canvasStore: object) {
 
     /** Removes a component as the application would, and reports whether the entity had it. */
     strip(id: string, name: string): boolean {
-      const [entity, component] = [ecs.stableIdToEntity.get(id), ecs.components.find((def) => def.name === name)?._getComponentId(ecs.ctx)]
-      if (entity === undefined || component === undefined || !ecs.ctx.entityBuffer.hasComponent(entity, component)) return false
-      ecs.ctx.entityBuffer.removeComponentFromEntity(entity, component)
-      ecs.ctx.eventBuffer.pushComponentRemoved(entity, component)
+      const found = find(id, name)
+      if (!found) return false
+      ecs.ctx.entityBuffer.removeComponentFromEntity(found.entity, found.component)
+      ecs.ctx.eventBuffer.pushComponentRemoved(found.entity, found.component)
       return true
+    },
+
+    /** Changes a component as the application would. Its systems react even if there are no fields. */
+    edit(key: string, fields: Fields): void {
+      const found = find(entityOf(key), nameOf(key))
+      found?.def.patch(ecs.ctx, found.entity, fields)
     },
   }
 }

@@ -1,13 +1,13 @@
-// The socket: tokens, retries, and the watch for a dead connection. It knows no document.
+// The connection to a room: attempts, the pauses between them, and the watch for a dead socket. It knows no document.
 import type { Platform } from './platform.js'
+import { Tokens } from './tokens.js'
+import type { Held, TokenSource } from './tokens.js'
+import { Timer } from './waiting.js'
+import { Wire } from './wire.js'
 
-export type Token = string | { token: string; /** In milliseconds since 1970. By default it is a JWT's `exp`. */ expiresAt?: number }
 export type Reason = 'banned' | 'deleted' | 'old-build' | 'no-access' | 'other-user' | 'left'
 
-export interface LinkOwner {
-  getToken(): Token | null | Promise<Token | null>
-  /** Called with a token's subject before the token is used. */
-  identify(subject: string): Promise<void>
+export interface LinkOwner extends TokenSource {
   opened(): void
   received(text: string): void
   /** Asks the server for a sign of life. */
@@ -17,74 +17,110 @@ export interface LinkOwner {
 }
 
 /** In milliseconds. A socket is probed after `quiet`, and is dead if `answer` more pass in silence. */
-const times = { quiet: 2000, answer: 3000, join: 10_000, restart: 10_000, longestPause: 10_000, opaqueToken: 300_000 }
+const times = { quiet: 2000, answer: 3000, listening: 4000, join: 10_000, restart: 10_000, longestPause: 10_000 }
 const codes = { dead: 0, policy: 1008, restart: 1012, refused: 4000 }
 
-function claimsOf(token: string): { sub?: unknown; exp?: number; iat?: number } {
-  try {
-    const bytes = Uint8Array.from(atob(token.split('.')[1]!.replaceAll('-', '+').replaceAll('_', '/')), (letter) => letter.charCodeAt(0))
-    return { ...(JSON.parse(new TextDecoder().decode(bytes)) as object) }
-  } catch {
-    return {}
-  }
+/** One try to connect, and the connection that comes of it. Its times are those of `performance.now`. */
+interface Attempt {
+  beganAt: number
+  heardAt: number
+  sentAt: number
+  joinedAt?: number
+  wire?: Wire
+  /** The token that the server has been given last. */
+  token?: Held
+  /** Whether that token was fetched for this attempt, so that a refusal is final. */
+  tokenIsNew?: boolean
+  /** Whether a probe awaits its answer. */
+  probed?: boolean
+}
+
+export function addressOf(url: string, room: string, clientId: string): URL {
+  const address = new URL(new URL(url, globalThis.location?.href).href.replace(/^http/, 'ws'))
+  for (const [name, value] of Object.entries({ roomId: room, clientId, weft: '1' })) address.searchParams.set(name, value)
+  return address
+}
+
+/** Throws if the options of a public function cannot lead to a connection. */
+export function checkAccess(caller: string, { url, getToken }: { url: string; getToken: unknown }): void {
+  if (typeof getToken !== 'function') throw new TypeError(`weft: ${caller}() needs getToken, a function that returns a token`)
+  if (!/^((ws|http)s?:\/)?\//.test(url)) throw new TypeError(`weft: ${caller}() needs url, such as wss://canvas.example.com`)
 }
 
 export class Link {
   state: 'connecting' | 'joined' | 'offline' | 'closed' = 'connecting'
   reason?: Reason
   detail?: string
-  #socket?: ReturnType<Platform['socket']>
-  #token?: string
-  #tokenIsNew = false
-  /** Rises whenever an attempt ends, so that the attempt's callbacks do nothing. */
-  #attempt = 0
+  /** It is true from `stop` to `start`. */
+  isStopped = false
+  readonly #tokens: Tokens
+  /** It ends a pause, or watches the attempt. */
+  readonly #timer = new Timer()
+  #attempt?: Attempt
   #failures = 0
   #shortJoins = 0
-  /** Doubles with each time-out, since a long message on a slow line looks like silence. */
+  /** Doubles whenever an open socket times out: if the server sends no parts, a long message on a slow line looks like silence. */
   #patience = 1
   #restartUntil = 0
-  #joinedAt = 0
-  #waiting = false
-  #timer?: ReturnType<typeof setTimeout>
-  #renewal?: ReturnType<typeof setTimeout>
 
   constructor(
     readonly platform: Platform,
     readonly url: URL,
     readonly owner: LinkOwner,
-  ) {}
-
-  /** Connects now, or checks the connection if there is any. */
-  start(): void {
-    if (this.state === 'joined') return this.#probe()
-    if (this.state === 'closed') this.#become('connecting')
-    if (!this.#socket) void this.#open()
+  ) {
+    this.#tokens = new Tokens(owner, {
+      random: () => platform.random(),
+      arrived: () => this.#passToken(),
+      denied: () => this.stop('no-access', 'getToken has returned null'),
+    })
   }
 
-  /** Cuts a pause short. */
-  hurry(): void {
-    if (this.#waiting || this.state === 'joined') this.start()
+  /** How much of the room's document has arrived, while the page waits for a long one. */
+  get progress(): number | undefined {
+    return this.state === 'joined' ? undefined : this.#attempt?.wire?.progress
+  }
+
+  /** Connects now, in place of an attempt that makes no progress. If the page is connected, it checks the connection. */
+  start(): void {
+    const attempt = this.#attempt
+    if (attempt && this.state === 'joined') return this.#probe(attempt)
+    if (attempt && performance.now() - attempt.heardAt < times.quiet) return
+    if (attempt) this.#drop(codes.dead, '')
+    this.isStopped = false
+    this.#failures = 0
+    if (this.state === 'closed') this.#become('connecting')
+    void this.#open()
+  }
+
+  /** Cuts a pause short, or checks the connection. On a `newNetwork`, an earlier attempt may never get an answer. */
+  hurry(newNetwork = false): void {
+    if (this.isStopped) return
+    if (newNetwork || !this.#attempt || this.state === 'joined') this.start()
   }
 
   /** Disconnects until `start`. Without a reason, the state is offline. */
   stop(reason?: Reason, detail?: string): void {
+    this.isStopped = true
     this.#drop(codes.dead, '')
-    clearTimeout(this.#renewal)
-    this.#token = undefined
+    this.#tokens.rest()
+    if (reason) this.#tokens.drop()
     this.#become(reason ? 'closed' : 'offline', reason, detail)
   }
 
   send(message: object): void {
-    this.#socket?.send(JSON.stringify(message))
+    if (!this.#attempt?.wire) return
+    this.#attempt.sentAt = performance.now()
+    this.#attempt.wire.send(message)
   }
 
   /** Notes that the page is up to date. */
   joined(): void {
-    this.#joinedAt = performance.now()
-    this.#tokenIsNew = false
+    const attempt = this.#attempt!
+    attempt.joinedAt = performance.now()
+    attempt.tokenIsNew = false
     this.state = 'joined'
     this.reason = this.detail = undefined
-    this.#watch()
+    this.#watch(attempt)
   }
 
   /** Notes that the line keeps up. */
@@ -92,112 +128,123 @@ export class Link {
     this.#patience = 1
   }
 
-  /** Gets a new token, and gives it to the session. */
+  /** Gets a new token, and gives it to the session. A stopped link gets one when it starts. */
   async renew(): Promise<void> {
-    const attempt = this.#attempt
-    this.#token = undefined
-    if (!this.#socket) return
-    this.#renewIn(times.quiet) // in case this fails
-    const token = this.state === 'joined' && (await this.#fetchToken().catch(() => undefined))
-    if (token && attempt === this.#attempt) this.send({ type: 'auth-refresh', token })
+    if (!this.isStopped) await this.#tokens.renew()
   }
 
-  #renewIn(milliseconds: number): void {
-    clearTimeout(this.#renewal)
-    this.#renewal = setTimeout(() => void this.renew(), Math.min(Math.max(milliseconds, 500), 2 ** 30))
-  }
-
-  async #fetchToken(): Promise<string | undefined> {
+  #passToken(): void {
     const attempt = this.#attempt
-    const answer = await this.owner.getToken()
-    if (attempt !== this.#attempt) return
-    if (answer === null) return void this.stop('no-access', 'getToken has returned null')
-    const { token, expiresAt } = typeof answer === 'object' ? answer : { token: answer }
-    if (!token || typeof token !== 'string') throw new TypeError('it must return a token, { token } or null')
-    const { sub, exp = NaN, iat = NaN } = claimsOf(token)
-    if (typeof sub === 'string' || typeof sub === 'number') await this.owner.identify(String(sub))
-    if (attempt !== this.#attempt) return
-    // The computer's clock may be wrong, so the token's whole life counts too.
-    const lives = [(expiresAt ?? exp * 1000) - Date.now(), (exp - iat) * 1000].filter((life) => life > 0)
-    this.#renewIn(lives.length > 0 ? Math.min(...lives) / 2 : times.opaqueToken)
-    return (this.#token = token)
+    const held = this.#tokens.valid
+    if (!held || !attempt?.wire?.isOpen || attempt.token === held) return
+    attempt.token = held
+    this.send({ type: 'auth-refresh', token: held.token })
   }
 
   async #open(): Promise<void> {
-    const attempt = ++this.#attempt
-    const current = () => attempt === this.#attempt
-    this.#waiting = false
-    this.#tokenIsNew = !this.#token
-    this.#watch()
+    const now = performance.now()
+    const attempt: Attempt = { beganAt: now, heardAt: -Infinity, sentAt: now }
+    const earlierToken = this.#tokens.valid
+    this.#attempt = attempt
+    this.#watch(attempt)
     try {
-      const token = this.#token ?? (await this.#fetchToken())
-      if (!token || !current()) return
-      this.url.searchParams.set('token', token)
-      const socket = (this.#socket = this.platform.socket(this.url.href))
-      socket.addEventListener('open', () => current() && this.owner.opened())
-      socket.addEventListener('close', ({ code, reason }: CloseEvent) => current() && this.#ended(code, reason))
-      socket.addEventListener('error', () => current() && this.state !== 'joined' && this.#ended(codes.dead))
-      socket.addEventListener('message', ({ data }: MessageEvent<string>) => {
-        if (!current()) return
-        this.#watch()
-        this.owner.received(data)
-      })
+      await this.#tokens.prepare()
+      attempt.token = this.#tokens.valid
+      attempt.tokenIsNew = attempt.token !== earlierToken
+      if (attempt === this.#attempt && attempt.token) attempt.wire = this.#dial(attempt, attempt.token)
     } catch (error) {
-      if (current()) this.#ended(codes.dead, this.#token ? 'the browser does not allow this socket' : `getToken has failed: ${String(error)}`)
+      const why = attempt.token ? 'the browser does not allow this socket' : `getToken has failed: ${String(error)}`
+      if (attempt === this.#attempt) this.#ended(attempt, codes.dead, why)
     }
   }
 
-  #after(milliseconds: number, then: () => void): void {
-    clearTimeout(this.#timer)
-    this.#timer = setTimeout(then, milliseconds)
-  }
-
-  #watch(): void {
-    if (this.state === 'joined') this.#after(times.quiet, () => this.#probe())
-    else this.#expect(times.join)
-  }
-
-  #probe(): void {
-    this.#expect(times.answer)
-    this.owner.probe()
-  }
-
-  #expect(milliseconds: number): void {
-    this.#after(milliseconds * this.#patience, () => {
-      this.#patience = Math.min(this.#patience * 2, 16)
-      this.#ended(codes.dead)
+  #dial(attempt: Attempt, { token }: Held): Wire {
+    this.url.searchParams.set('token', token)
+    return new Wire(this.platform, this.url, {
+      opened: () => {
+        this.#watch(attempt)
+        this.owner.opened()
+        this.#passToken()
+      },
+      heard: () => this.#heard(attempt),
+      received: (text) => this.owner.received(text),
+      failed: () => this.state !== 'joined' && this.#ended(attempt, codes.dead),
+      closed: (code, reason) => this.#ended(attempt, code, reason),
     })
   }
 
+  #heard(attempt: Attempt): void {
+    attempt.heardAt = performance.now()
+    this.#watch(attempt)
+    // On a slow line, the server's own ping waits behind all that is on its way.
+    if (attempt.heardAt - attempt.sentAt > times.listening) this.send({ type: 'ping' })
+    if (this.progress !== undefined) this.#become('connecting')
+  }
+
+  #watch(attempt: Attempt): void {
+    attempt.probed = false
+    if (this.state === 'joined') this.#timer.set(times.quiet, () => this.#probe(attempt))
+    else if (attempt.wire?.isOpen) this.#expect(attempt, times.join)
+    else this.#timer.set(times.join, () => this.#ended(attempt, codes.dead))
+  }
+
+  #probe(attempt: Attempt): void {
+    if (attempt.probed) return
+    attempt.probed = true
+    this.#expect(attempt, times.answer)
+    this.owner.probe()
+  }
+
+  #expect(attempt: Attempt, milliseconds: number): void {
+    const dueAt = performance.now() + milliseconds * this.#patience
+    this.#timer.set(milliseconds * this.#patience, () => {
+      // A page that was too busy to run this timer on time may not have read the answer either.
+      if (attempt.wire?.isBusy || performance.now() - dueAt > times.quiet / 2) return this.#timer.set(times.quiet / 2, timeOut)
+      timeOut()
+    })
+    const timeOut = () => {
+      this.#patience = Math.min(this.#patience * 2, 16)
+      this.#ended(attempt, codes.dead)
+    }
+  }
+
   #drop(code: number, text: string): void {
-    this.#attempt++
-    this.#waiting = false
-    clearTimeout(this.#timer)
-    this.#socket?.close()
-    this.#socket = undefined
+    this.#timer.clear()
+    this.#attempt?.wire?.close()
+    this.#attempt = undefined
     this.owner.ended(code, text)
   }
 
-  #ended(code: number, text = ''): void {
-    const [now, wasJoined] = [performance.now(), this.state === 'joined']
+  #ended(attempt: Attempt, code: number, text = ''): void {
     const refused = code === codes.refused || code === codes.policy
     const [, label, detail = text] = (code === codes.refused && /^(\w+): (.*)/s.exec(text)) || []
     if (label === 'banned') return this.stop('banned', detail)
     if (refused && detail === 'the room was deleted') return this.stop('deleted', detail)
-    if (refused && this.#tokenIsNew && label !== 'expired_token') return this.stop('no-access', detail)
-    if (refused) this.#token = undefined
+    if (refused && attempt.tokenIsNew && label !== 'expired_token') return this.stop('no-access', detail)
+    if (refused) this.#tokens.drop(attempt.token)
     this.#drop(code, text)
+    this.#timer.set(this.#pauseAfter(attempt, code), () => this.#open())
 
-    // A socket that ends right after each join must not be retried without a pause.
-    if (wasJoined && now - this.#joinedAt > times.quiet) this.#shortJoins = 0
-    if (wasJoined) this.#failures = this.#shortJoins++
-    if (wasJoined) this.#restartUntil = code === codes.restart ? now + times.restart : 0
-    const [restarting, failures] = [now < this.#restartUntil, this.#failures++]
-    const pause = restarting ? Math.min(failures * 40, 400) : Math.min(250 * 2 ** failures, times.longestPause)
-    this.#waiting = true
-    this.#after((pause * (1 + this.platform.random())) / 2, () => void this.#open())
-    const hopeful = restarting || (refused && !this.#tokenIsNew) || (wasJoined && code !== codes.dead)
-    this.#become(hopeful ? 'connecting' : 'offline', undefined, detail || (this.#token ? `no connection to ${this.url.origin}` : 'getToken has not answered'))
+    const restarting = performance.now() < this.#restartUntil
+    const hopeful = restarting || (refused && !attempt.tokenIsNew) || (this.state === 'joined' && code !== codes.dead)
+    const why = detail || (attempt.token ? `no connection to ${this.url.origin}` : 'getToken has not answered')
+    this.#become(hopeful ? 'connecting' : 'offline', undefined, why)
+  }
+
+  /** Counts a failure, and returns the time until the next attempt. */
+  #pauseAfter({ beganAt, joinedAt }: Attempt, code: number): number {
+    const now = performance.now()
+    if (joinedAt !== undefined) {
+      // A socket that ends right after each join must not be retried without a pause.
+      if (now - joinedAt > times.quiet) this.#shortJoins = 0
+      this.#failures = this.#shortJoins++
+      this.#restartUntil = code === codes.restart ? now + times.restart : 0
+    }
+    const failures = this.#failures++
+    const spent = joinedAt === undefined ? now - beganAt : 0
+    const longest = Math.max(0, times.longestPause - spent)
+    const pause = now < this.#restartUntil ? Math.min(failures * 40, 400) : Math.min(250 * 2 ** failures, longest)
+    return (pause * (1 + this.platform.random())) / 2
   }
 
   #become(state: Link['state'], reason?: Reason, detail?: string): void {

@@ -49,7 +49,8 @@ export function expanded(base: Fields | undefined, entry: Fields): Fields {
 export function deltaOf(old: unknown, next: unknown): unknown {
   if (!Array.isArray(old) || !Array.isArray(next)) return next
   const runs: Delta['runs'] = []
-  let [end, size] = [-1, 1]
+  let end = -1
+  let size = 1
   next.forEach((value, i) => {
     if (value === old[i]) return
     if (i === end) runs.at(-1)![1].push(value)
@@ -73,7 +74,8 @@ export function joined(first: Fields | undefined, second: Fields): Fields {
 
 /** Divides a patch into pieces of whole entities, each far shorter than a message that was `tooLong`, unless it is one entity. */
 export function piecesOf(patch: Patch, tooLong: number): Patch[] {
-  const [entities, pieces] = [new Map<string, Patch>(), [] as Patch[]]
+  const entities = new Map<string, Patch>()
+  const pieces: Patch[] = []
   for (const [key, entry] of Object.entries(patch)) entities.set(entityOf(key), { ...entities.get(entityOf(key)), [key]: entry })
   let size = 0
   for (const entity of entities.values()) {

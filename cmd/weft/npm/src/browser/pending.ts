@@ -6,7 +6,7 @@ import { migrated, migratedEntry, upgradeFor } from './schema.js'
 import type { Schema } from './schema.js'
 
 export interface Edit {
-  /** The tab that made the edit, and a number that rises in that tab. The room applies no number twice. */
+  /** The tab that made the edit, and a number that rises there. The room applies no number twice, so other users must not learn a tab's id. */
   tab: string
   number: number
   /** Names a piece of an edit that was too long, or the initial state. The room takes each piece for a tab of its own. */
@@ -36,6 +36,8 @@ export class Pending {
   /** The store's initial state, which stands in for the document until the room has been heard. */
   placeholder: Patch = {}
   #number = 0
+  /** The edits up to this number take no further changes. */
+  #sealed = 0
 
   constructor(
     readonly tab: string,
@@ -46,7 +48,8 @@ export class Pending {
 
   /** Returns a component with the pending edits, up to `end` if that is given. It throws if the component cannot be migrated. */
   view(key: string, end?: Edit): Fields | undefined {
-    const [stored, def] = [this.confirmed.timestamp ? this.confirmed.get(key) : this.placeholder[key], this.schema(key)?.def]
+    const stored = this.confirmed.timestamp ? this.confirmed.get(key) : this.placeholder[key]
+    const def = this.schema(key)?.def
     let data = stored && def ? migrated(def, stored) : stored
     for (const edit of this.edits) {
       if (edit === end) break
@@ -59,7 +62,7 @@ export class Pending {
   add(patch: Patch): void {
     let edit = this.edits.at(-1)
     const time = Math.max(Date.now(), edit?.time ?? 0) // the clock may have been set back
-    if (edit?.tab !== this.tab || edit.piece || edit.sentAt !== undefined || this.#isFull(edit, patch)) {
+    if (edit?.tab !== this.tab || edit.piece || edit.sentAt !== undefined || edit.number <= this.#sealed || this.#isFull(edit, patch)) {
       this.edits.push((edit = { tab: this.tab, number: 0, time, patch: {}, versions: {}, madeAt: this.confirmed.timestamp }))
     }
     edit.number = ++this.#number
@@ -69,6 +72,11 @@ export class Pending {
       edit.versions[nameOf(key)] = this.schema(key)?.def.currentVersion ?? null
       this.changed(key)
     }
+  }
+
+  /** Keeps later changes apart from the edits so far, which another sender is about to take. */
+  seal(): void {
+    this.#sealed = this.#number
   }
 
   #isFull(edit: Edit, patch: Patch): boolean {
@@ -125,7 +133,9 @@ export class Pending {
 
   /** Returns an entry of an edit as the room needs it now, or nothing if the room needs none. It throws like `view`. */
   encode(edit: Edit, key: string, withDeltas: boolean): Fields | undefined {
-    const [entry, kind, stored] = [edit.patch[key]!, this.schema(key), this.confirmed.get(key)]
+    const entry = edit.patch[key]!
+    const kind = this.schema(key)
+    const stored = this.confirmed.get(key)
     const base = this.view(key, edit)
     if (entry._exists === false && !base && !this.confirmed.components.has(key)) return undefined
     if ('_exists' in entry || !kind) return entry

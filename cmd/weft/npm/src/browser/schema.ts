@@ -9,7 +9,7 @@ export interface Def {
   isSingleton: boolean
   currentVersion: string | null
   migrations: { name: string; supersedes?: string; upgrade(data: Fields, from: unknown): Fields }[]
-  schema: Record<string, { def: { type: string } }>
+  schema: Record<string, { def: { type: string; maxLength?: number } }>
   default(): Fields
 }
 
@@ -25,12 +25,18 @@ export interface Kind {
 /** Returns the kind of a key, if the application syncs such components. */
 export type Schema = (key: string) => Kind | undefined
 
-export function schemaOf(defs: Def[], trees?: string[]): Schema {
+export function isParent(component: string, field: string, trees?: string[]): boolean {
+  return trees?.includes(`${component}.${field}`) ?? /^parent(Id)?$/.test(field)
+}
+
+/** The lists of the components named `sentWhole` never travel as deltas. */
+export function schemaOf(defs: Def[], trees?: string[], sentWhole: string[] = []): Schema {
   const kinds = new Map<string, Kind>()
   for (const def of defs) {
     const ofType = (type: string) => Object.keys(pick(def.schema, (_, field) => field.def.type === type))
-    const parents = ofType('ref').filter((field) => trees?.includes(`${def.name}.${field}`) ?? /^parent(Id)?$/.test(field))
-    if (def.sync !== 'none') kinds.set(def.name, { def, links: ofType('ref'), parents, buffers: ofType('buffer') })
+    const parents = ofType('ref').filter((field) => isParent(def.name, field, trees))
+    const buffers = sentWhole.includes(def.name) ? [] : ofType('buffer')
+    if (def.sync !== 'none') kinds.set(def.name, { def, links: ofType('ref'), parents, buffers })
   }
   const wrong = trees?.find((tree) => ![...kinds].some(([name, { parents }]) => parents.some((field) => tree === `${name}.${field}`)))
   if (wrong !== undefined) throw new TypeError(`weft: trees has "${wrong}", which is no field.ref() of a synced component; write it like "block.parentId"`)
@@ -70,7 +76,8 @@ export function migratedEntry(def: Def, entry: Fields, version: unknown, base: F
  * has an older version whose migration would change the update. `base` is the component as the page had it before the update.
  */
 export function upgradeFor(def: Def, stored: Fields, base: Fields, update: Fields): Fields {
-  const [current, result] = [migrated(def, stored), { ...base, ...update }]
+  const current = migrated(def, stored)
+  const result = { ...base, ...update }
   if (current === stored) return {}
   try {
     if (equal(migrated(def, { ...stored, ...changes(current, result), ...update }), result)) return {}

@@ -26,11 +26,18 @@ export function cycleOf(start: string, field: string, view: (key: string) => Fie
   return key === start ? [...path] : undefined
 }
 
+/** A world frees the slots of removed entities within this many frames. */
+const freesWithin = 10
+
 export class Screen {
   /** The keys that may have to be drawn again. */
   readonly dirty = new Set<string>()
   /** The components as they were written into the world, or edited there. */
   readonly shown = new Map<string, Fields>()
+  /** The keys that the last frame has changed in the world. */
+  readonly written = new Set<string>()
+  /** The keys that wait for a free slot in the world, and the frames that each has waited. */
+  readonly #waiting = new Map<string, number>()
   /** The components with their true links. */
   readonly #wanted = new Map<string, Fields>()
   readonly #parts = new Index()
@@ -51,6 +58,8 @@ export class Screen {
   draw(isPending: (key: string) => boolean): Patch {
     const { dirty } = this
     const drawn: Patch = {}
+    this.written.clear()
+    this.#retryWaiting()
     if (dirty.size === 0) return drawn
     for (const key of this.#cut.keys()) dirty.add(key)
     this.#cut.clear()
@@ -60,15 +69,48 @@ export class Screen {
     for (const key of dirty) {
       if (this.shown.has(key) && !this.#wanted.has(key)) emptied.add(entityOf(key))
       this.#show(key)
-      if (this.schema(key)!.def.sync === 'document') drawn[key] = this.#wanted.get(key) ?? deletion
+      if (this.schema(key)!.def.sync === 'document') drawn[key] = this.#whole(key)
     }
     for (const id of emptied) if (!this.#parts.has(id)) this.world.removeEntity(id)
     dirty.clear()
     return drawn
   }
 
+  /** Returns a component with the defaults of the fields that it lacks, so that an undo can bring them back. */
+  #whole(key: string): Fields {
+    const wanted = this.#wanted.get(key)
+    return wanted ? { ...this.world.state[key], ...wanted } : deletion
+  }
+
+  linkersOf(id: string): Iterable<string> {
+    return this.#linkers.get(id) ?? []
+  }
+
+  #retryWaiting(): void {
+    const crowded = this.#waiting.size > 0 && this.world.isCrowded()
+    for (const [key, frames] of this.#waiting) {
+      this.#waiting.set(key, frames + 1)
+      if (!crowded || frames + 1 === freesWithin) this.dirty.add(key)
+    }
+  }
+
+  /** Gives a component's entity a slot, and reports whether it has one. It throws, once, if the world stays full. */
+  #place(key: string, waited: number): boolean {
+    if (!isSingleton(key) && !this.world.hasEntity(entityOf(key)) && this.world.isCrowded()) {
+      this.#waiting.set(key, waited)
+      if (waited !== freesWithin) return false
+    }
+    this.world.addEntity(entityOf(key))
+    this.#waiting.delete(key)
+    return true
+  }
+
   #want(key: string): void {
-    const [{ def, links }, id, old] = [this.schema(key)!, entityOf(key), this.#wanted.get(key)]
+    const { def, links } = this.schema(key)!
+    const id = entityOf(key)
+    const old = this.#wanted.get(key)
+    const waited = this.#waiting.get(key) ?? 0
+    this.#waiting.delete(key)
     let data = old
     try {
       data = this.view(key)
@@ -77,7 +119,7 @@ export class Screen {
         data = { ...this.#blanks.get(key), ...data }
       }
       data &&= { ...pick(data, (name) => Object.hasOwn(def.schema, name)), _exists: true, _version: def.currentVersion }
-      if (data && !this.shown.has(key)) this.world.addEntity(id)
+      if (data && !this.shown.has(key) && !this.#place(key, waited)) data = undefined
     } catch (error) {
       data = old
       this.failed(key, error)
@@ -112,9 +154,11 @@ export class Screen {
   }
 
   #show(key: string): void {
-    const [{ def, links }, old, wanted] = [this.schema(key)!, this.shown.get(key), this.#wanted.get(key)]
+    const { def, links } = this.schema(key)!
+    const old = this.shown.get(key)
+    const wanted = this.#wanted.get(key)
     if (!wanted) {
-      if (this.shown.delete(key)) this.world.write(key, def, deletion)
+      if (this.shown.delete(key)) this.#write(key, deletion)
       return
     }
     const data = { ...wanted }
@@ -122,18 +166,23 @@ export class Screen {
     // Only a whole component resets a field.
     const entry = old && Object.keys(old).every((name) => name in data) ? changes(old, data) : data
     try {
-      if (!isEmpty(entry)) this.world.write(key, def, entry)
+      if (!isEmpty(entry)) this.#write(key, entry)
     } catch (error) {
       this.failed(key, error)
-      this.world.write(key, def, def.default())
+      this.#write(key, def.default())
       for (const name in def.schema) this.#salvage(key, pick(data, (other) => other === name))
     }
     this.shown.set(key, data)
   }
 
+  #write(key: string, entry: Fields): void {
+    this.written.add(key)
+    this.world.write(key, this.schema(key)!.def, entry)
+  }
+
   #salvage(key: string, field: Fields): void {
     try {
-      this.world.write(key, this.schema(key)!.def, field)
+      this.#write(key, field)
     } catch {
       // The field keeps its default.
     }

@@ -52,7 +52,7 @@ export interface SessionOwner {
   /** The confirmed state has been fetched anew. */
   replaced(): void
   joined(): void
-  refused(edit: Edit, refusals: Refusal[]): void
+  refused(refusals: Refusal[]): void
 }
 
 /** Further frames are merged into one edit while this many edits await their acks. */
@@ -154,7 +154,8 @@ export class Session {
     const { confirmed, schema } = this.owner.pending
     const answer: Patch = {}
     for (const key of confirmed.components.keys()) {
-      const [entry, def] = [confirmed.writtenAfter(key, since), schema(key)?.def]
+      const entry = confirmed.writtenAfter(key, since)
+      const def = schema(key)?.def
       try {
         const older = def && '_version' in entry && entry._version !== def.currentVersion // only a whole component can be migrated
         if (!isEmpty(entry)) answer[key] = def ? migrated(def, older ? confirmed.get(key)! : entry) : entry
@@ -182,16 +183,19 @@ export class Session {
     this.owner.link.answered()
     if (this.live) this.owner.pending.confirmed.apply(applied ?? [sent.patch], timestamp)
     this.owner.pending.remove(sent.edit)
-    if (refused) this.owner.refused(sent.edit, refused)
+    if (refused) this.owner.refused(refused)
   }
 
   /** Sends the edits and the presence that are waiting, and reports whether there were any. */
   flush(all = false): boolean {
     if (!this.live) return false
     const { pending, presence, link } = this.owner
-    const [count, earlier] = [this.#count, [] as Patch[]]
+    const count = this.#count
+    const earlier: Patch[] = []
     for (const edit of pending.edits) {
-      const [messageId, repeated, original] = [idOf(edit), edit.sentAt !== undefined, edit.patch]
+      const messageId = idOf(edit)
+      const repeated = edit.sentAt !== undefined
+      const original = edit.patch
       if (this.#inFlight.has(messageId)) continue
       if (this.#inFlight.size >= mostInFlight && !all && !repeated) break
       if (this.#isErased(edit.madeAt)) {
@@ -232,7 +236,7 @@ export class Session {
         entry = this.owner.pending.encode(edit, key, withDeltas)
       } catch {
         if (edit.tab === this.owner.pending.tab && this.owner.state.persistent) return undefined
-        this.owner.refused(edit, [{ key, rule: 'version' }])
+        this.owner.refused([{ key, rule: 'version' }])
       }
       if (entry && !isEmpty(entry)) patch[key] = entry
     }
@@ -243,11 +247,12 @@ export class Session {
   #dropCycles(edit: Edit, key: string): void {
     const { pending } = this.owner
     for (const field of pending.schema(key)?.parents ?? []) {
-      const [entry, next] = [edit.patch[key]!, pending.edits[pending.edits.indexOf(edit) + 1]]
+      const entry = edit.patch[key]!
+      const next = pending.edits[pending.edits.indexOf(edit) + 1]
       if (!entry[field] || !cycleOf(key, field, (key) => pending.view(key, next))) continue
       edit.patch[key] = entry._exists ? { ...entry, [field]: null } : {} // its position is relative to the new parent
       pending.changed(key)
-      this.owner.refused(edit, [{ key, field, rule: 'tree' }])
+      this.owner.refused([{ key, field, rule: 'tree' }])
     }
   }
 
@@ -257,7 +262,8 @@ export class Session {
     this.live = false
     if (code === 1008 && sent[0] && /^(documentPatches|document is full|(a|the) buffer delta)/.test(text)) this.#giveUp(sent[0].edit, 'limit', text)
     if (code !== 1009) return
-    const [[answer] = [], [longest]] = [this.#answers, sent.sort((a, b) => sizeOf(b.patch) - sizeOf(a.patch))]
+    const answer = this.#answers?.[0]
+    const [longest] = sent.sort((a, b) => sizeOf(b.patch) - sizeOf(a.patch))
     if (answer) this.owner.tooLong = sizeOf(answer)
     if (answer || !longest) return
     const pieces = piecesOf(longest.edit.patch, sizeOf(longest.edit.patch))
@@ -267,6 +273,6 @@ export class Session {
 
   #giveUp(edit: Edit, rule: string, problem?: string): void {
     this.owner.pending.remove(edit)
-    this.owner.refused(edit, Object.keys(edit.patch).map((key) => ({ key, rule, problem })))
+    this.owner.refused(Object.keys(edit.patch).map((key) => ({ key, rule, problem })))
   }
 }

@@ -3,161 +3,171 @@
 //   edits/ID          a pending edit. It belongs to the tab that holds the lock named by its `tab`.
 //   copy/head         the timestamp of the confirmed document, which all tabs share
 //   copy/parts/KEY    a component of that document
+//   used              the time at which that document was last opened or written
 //   local             the components that are never sent, such as the camera
-import type { Component } from './confirmed.js'
+import { Copy } from './copy.js'
+import type { Head } from './copy.js'
+import type { Disk, Writes } from './disk.js'
+import type { Locks } from './locks.js'
 import type { Fields } from './patch.js'
 import { idOf } from './pending.js'
 import type { Edit, Pending } from './pending.js'
-import type { Disk, Platform, Writes } from './platform.js'
 
-interface Head {
-  timestamp: number
-  inexact: boolean
+export async function storedEdits(disk: Disk, prefix: string): Promise<Edit[]> {
+  return (await disk.read(`${prefix}edits/`)).map(([, edit]) => edit as Edit)
 }
 
-export const prefixOf = (...names: string[]): string => `users/${names.map((name) => `${encodeURIComponent(name)}/`).join('')}`
-const mostPassed = 4096
-
 export class Storage {
-  /** The keys whose confirmed state has changed since the copy was written. */
-  readonly #dirty = new Set<string>()
-  /** The timestamps that the confirmed state has had since then. The dirty keys bring a copy of any of them up to date. */
-  readonly #passed = new Set<number>()
-  #replaced = false
-  #keepsCopy = true
+  readonly copy: Copy
   /** The stored form of each edit. */
   readonly #stored = new Map<Edit, Edit>()
-  readonly #locks = new Map<string, (() => void) | undefined>()
-  #closed = false
+  /** The keys of edits that a write was to delete, until it has succeeded. */
+  readonly #obsolete = new Set<string>()
+  /** The tabs whose edits need a newer build. */
+  readonly #tooNew = new Set<string>()
+  #resting = false
 
   constructor(
-    readonly platform: Platform,
-    readonly disk: Disk,
+    readonly locks: Locks,
+    public disk: Disk,
     readonly prefix: string,
     readonly pending: Pending,
-  ) {}
+  ) {
+    this.copy = new Copy(`${prefix}copy/`, pending.confirmed)
+  }
 
   /** Reads the stored document, if it is still `wanted` by then, and the edits of closed tabs. It returns the local components. */
   async load(wanted: () => boolean): Promise<[string, Fields][]> {
-    const { confirmed, tab, edits, changed } = this.pending
-    const claims = [...new Set([tab, ...edits.map((edit) => edit.tab)])].map((name) => this.claim(name))
-    const [[head, ...parts], [local]] = await Promise.all([this.disk.read(`${this.prefix}copy/`), this.disk.read(`${this.prefix}local`), ...claims])
-    if (head && wanted()) {
-      confirmed.components = new Map(parts.map(([, part]) => part as [string, Component]))
-      Object.assign(confirmed, head[1])
+    const { confirmed, changed } = this.pending
+    const [copy, [local]] = await Promise.all([this.disk.read(this.copy.prefix), this.disk.read(`${this.prefix}local`), this.#holdLocks()])
+    if (copy.length > 0 && wanted()) {
+      this.copy.restore(copy)
       for (const key of [...confirmed.components.keys(), ...Object.keys(this.pending.placeholder)]) changed(key)
-      this.pass()
-    } else this.#replaced = confirmed.timestamp > 0
+    } else if (confirmed.timestamp > 0) {
+      this.copy.replace()
+    }
     await this.adopt()
+    if (copy.length > 0) await this.disk.write([[`${this.prefix}used`, Date.now()]])
     return (local?.[1] ?? []) as [string, Fields][]
   }
 
-  /** Takes a lock until the storage is closed, and reports whether this call has got it. */
-  async claim(name: string): Promise<boolean> {
-    if (this.#locks.has(name)) return false
-    const release = this.platform.lock ? await this.platform.lock(name) : () => {}
-    if (this.#closed) release?.()
-    else if (release) this.#locks.set(name, release)
-    return !!release && !this.#closed
+  /** Goes on with another connection after a failure. Nobody knows which writes have lasted, so the next ones repeat everything. */
+  resume(disk: Disk): void {
+    this.disk = disk
+    for (const old of this.#stored.values()) this.#obsolete.add(this.#keyOf(old))
+    this.#stored.clear()
+    if (this.pending.confirmed.timestamp > 0) this.copy.replace()
   }
 
-  #release(name: string): void {
-    this.#locks.get(name)?.()
-    this.#locks.delete(name)
+  /** A tab that the browser may freeze holds no lock, so that other tabs can send its edits. The room applies each edit once. */
+  rest(resting: boolean): Promise<void> {
+    this.#resting = resting
+    return this.#holdLocks()
   }
 
-  /** Takes over the edits of closed tabs. They may build on each other, so one tab takes them all. */
+  /** Holds the locks of the tabs whose edits this tab takes care of, and no others. */
+  async #holdLocks(): Promise<void> {
+    const edits = [...this.pending.edits, ...this.#stored.keys()]
+    const tabs = new Set(this.#resting ? [] : [this.pending.tab, ...edits.map(({ tab }) => tab)])
+    this.locks.release((name) => !tabs.has(name))
+    await Promise.all([...tabs].map((tab) => this.locks.claim(tab)))
+  }
+
+  /** Takes over the edits of closed and resting tabs. They may build on each other, so one tab takes them all. */
   async adopt(): Promise<void> {
-    const read = async (start: string) => (await this.disk.read(`${this.prefix}edits/${start}`)).map(([, edit]) => edit as Edit)
-    const tabs = new Set((await read('')).map(({ tab }) => tab).filter((tab) => !this.#locks.has(tab)))
-    if (tabs.size === 0 || !(await this.claim(this.prefix))) return
-    const left: Edit[][] = []
     try {
-      for (const tab of tabs) if (await this.claim(tab)) left.push((await read(tab)).filter((edit) => edit.tab === tab).sort((a, b) => a.number - b.number))
+      const tabs = new Set((await this.#editsOfOthers()).map(({ tab }) => tab))
+      if (tabs.size === 0 || !(await this.locks.claim(this.prefix))) return
+      for (const tab of tabs) if (!(await this.locks.claim(tab))) tabs.delete(tab)
+      const left = tabs.size > 0 ? await this.#editsOfOthers() : [] // with the last writes of those tabs
+      left.sort((a, b) => a.number - b.number)
+      for (const tab of tabs) this.#adoptTab(tab, left.filter((edit) => edit.tab === tab))
     } finally {
-      this.#release(this.prefix)
+      await this.#holdLocks()
     }
-    for (const edits of left) {
-      try {
-        this.pending.adopt(edits)
-        for (const edit of edits) this.#stored.set(edit, { ...edit })
-      } catch {
-        this.#locks.get(edits[0]!.tab)?.() // for a tab with a newer build
-      }
+  }
+
+  #adoptTab(tab: string, edits: Edit[]): void {
+    try {
+      this.pending.adopt(edits)
+      for (const edit of edits) this.#stored.set(edit, { ...edit })
+    } catch {
+      this.#tooNew.add(tab)
     }
+  }
+
+  /** Returns the stored edits that this tab does not have. It also notes which of its edits another tab has sent and deleted. */
+  async #editsOfOthers(): Promise<Edit[]> {
+    const written = [...this.#stored]
+    const known = new Set([...this.#obsolete, ...[...this.pending.edits, ...this.#stored.values()].map((edit) => this.#keyOf(edit))])
+    const edits = await storedEdits(this.disk, this.prefix)
+    const found = new Set(edits.map(idOf))
+    for (const [edit, old] of written) if (edit.number === old.number && !found.has(idOf(old))) edit.sentAt ??= edit.madeAt
+    return edits.filter((edit) => edit.tab !== this.pending.tab && !this.#tooNew.has(edit.tab) && !known.has(this.#keyOf(edit)))
   }
 
   /** Gives back the edits of other tabs. */
-  disown(): void {
+  disown(): Promise<void> {
     for (const edit of this.pending.edits.filter(({ tab }) => tab !== this.pending.tab)) {
       this.pending.remove(edit)
       this.#stored.delete(edit)
-      this.#release(edit.tab)
     }
-  }
-
-  touch(key: string): void {
-    this.#dirty.add(key)
-  }
-
-  /** Notes the confirmed timestamp. After `replaced`, no earlier copy can be brought up to date. */
-  pass(replaced = false): void {
-    if ((this.#replaced ||= replaced) || this.#passed.size >= mostPassed) this.#passed.clear()
-    else this.#passed.add(this.pending.confirmed.timestamp)
-  }
-
-  /** The document of a deleted room must not stay in the browser. */
-  keepCopy(keeps: boolean): void {
-    if (keeps !== this.#keepsCopy) this.pass(true)
-    this.#keepsCopy = keeps
+    return this.#holdLocks()
   }
 
   #keyOf(edit: Edit): string {
     return `${this.prefix}edits/${idOf(edit)}`
   }
 
-  /** Writes the edits that have changed, and the local components if they are given. */
-  async saveEdits(local?: Map<string, Fields>): Promise<void> {
-    const writes: Writes = local ? [[`${this.prefix}local`, [...local]]] : []
+  /** Has the stored form of an edit deleted by the next write. */
+  #retire(edit: Edit): void {
+    const old = this.#stored.get(edit)
+    if (old) this.#obsolete.add(this.#keyOf(old))
+    this.#stored.delete(edit)
+  }
+
+  /** Returns the writes that make the stored edits those of this tab. A deletion always travels with the edit that replaces it. */
+  #takeEditWrites(): Writes {
+    const writes: Writes = []
     for (const edit of this.pending.edits) {
       const old = this.#stored.get(edit)
       if (old?.number === edit.number && old.sentAt === edit.sentAt && old.unreceipted === edit.unreceipted) continue
-      if (old) writes.push([this.#keyOf(old)])
-      writes.push([this.#keyOf(edit), edit])
+      this.#retire(edit)
       this.#stored.set(edit, { ...edit })
+      this.#obsolete.delete(this.#keyOf(edit))
+      writes.push([this.#keyOf(edit), edit])
     }
-    for (const [edit, old] of this.#stored) if (edit.split && this.#stored.delete(edit)) writes.push([this.#keyOf(old)])
+    for (const edit of this.#stored.keys()) if (edit.split) this.#retire(edit)
+    for (const key of this.#obsolete) writes.push([key])
+    return writes
+  }
+
+  #wrote(writes: Writes): void {
+    for (const [key, value] of writes) if (value === undefined) this.#obsolete.delete(key)
+  }
+
+  /** Writes the edits that have changed, and the local components if they are given. */
+  async saveEdits(local?: Map<string, Fields>): Promise<void> {
+    const writes = this.#takeEditWrites()
+    if (local) writes.push([`${this.prefix}local`, [...local]])
     if (writes.length > 0) await this.disk.write(writes)
+    this.#wrote(writes)
   }
 
   /** Writes the confirmed document, and with it deletes the edits that are no longer pending. */
   async saveCopy(): Promise<void> {
-    const finished = () => [...this.#stored].filter(([edit]) => !this.pending.edits.includes(edit))
-    if (this.#dirty.size === 0 && !this.#replaced && finished().length === 0) return
-    await this.disk.update(`${this.prefix}copy/head`, (head) => {
-      const writes = this.#copyWrites(head as Head | undefined)
-      for (const [edit, old] of finished()) if (this.#stored.delete(edit)) writes.push([this.#keyOf(old)])
+    const finished = () => [...this.#stored].filter(([edit]) => !edit.split && !this.pending.edits.includes(edit))
+    if (!this.copy.isBehind && finished().length === 0) return
+    let writes: Writes = []
+    await this.disk.update(`${this.copy.prefix}head`, (head) => {
+      writes = this.copy.takeWrites(head as Head | undefined)
+      writes.push([`${this.prefix}used`, this.copy.isKept ? Date.now() : undefined])
+      for (const [edit, old] of finished()) {
+        this.#retire(edit)
+        writes.push([this.#keyOf(old)])
+      }
       return writes
     })
-  }
-
-  #copyWrites(head?: Head): Writes {
-    const [{ components, timestamp, inexact }, copy] = [this.pending.confirmed, `${this.prefix}copy/`]
-    if (!this.#keepsCopy) return [[copy]]
-    if (head && head.timestamp > timestamp && !this.#replaced) return [] // another tab is ahead
-    const continues = head?.inexact === inexact && this.#passed.has(head.timestamp)
-    const writes: Writes = continues ? [] : [[copy]]
-    for (const key of continues ? this.#dirty : components.keys()) writes.push([`${copy}parts/${JSON.stringify(key)}`, [key, components.get(key)]])
-    writes.push([`${copy}head`, { timestamp, inexact }])
-    this.#dirty.clear()
-    this.#passed.clear()
-    this.#replaced = false
-    this.pass()
-    return writes
-  }
-
-  close(): void {
-    this.#closed = true
-    for (const release of this.#locks.values()) release?.()
+    this.#wrote(writes)
   }
 }

@@ -1,6 +1,7 @@
 // The module's public types.
-import type { Reason, Token } from './link.js'
+import type { Reason } from './link.js'
 import type { Refusal } from './session.js'
+import type { Token } from './tokens.js'
 
 export type { Reason, Refusal, Token }
 
@@ -10,7 +11,7 @@ export interface Options {
   room: string
   /** Returns a fresh token. If it throws, the page is offline and asks again. If it returns null, the user has no access. */
   getToken: () => Token | null | Promise<Token | null>
-  /** The Woven Canvas editor, if the store is that editor's. */
+  /** The Woven Canvas editor, if the store is that editor's. With it, text is saved as it is typed. */
   editor?: object
   /** The subject that the tokens will have. With it, the user's board opens and is stored even if `getToken` fails. */
   user?: string
@@ -22,6 +23,26 @@ export interface Options {
   trees?: string[]
 }
 
+export interface SendOptions extends Pick<Options, 'url' | 'anySubject' | 'clientId' | 'trees'> {
+  user: string
+  /** Returns a token for one of the user's rooms. */
+  getToken: (room: string) => ReturnType<Options['getToken']>
+  /** Gives up early, such as `AbortSignal.timeout(30_000)`. */
+  signal?: AbortSignal
+  /** Called for each part of the work that a room has refused. */
+  onRefused?: (refusal: Refusal, room: string) => void
+}
+
+/** A board with edits that its room has not answered. */
+export interface UnsentWork {
+  user: string
+  room: string
+  /** The time of the last edit, in milliseconds since 1970. */
+  editedAt: number
+  /** Why the work could not be sent, in words. */
+  problem?: string
+}
+
 export interface State {
   /** `saved` means that the page is connected, and that the room has answered all of its edits. */
   readonly status: 'connecting' | 'saving' | 'saved' | 'offline' | 'closed'
@@ -29,6 +50,8 @@ export interface State {
   readonly reason?: Reason
   /** Why the last connection ended, in words, such as the reason of a ban. */
   readonly detail?: string
+  /** While the page waits for a long document, the share that has arrived, from 0 to 1. */
+  readonly progress?: number
   /** It is true until the server says otherwise, and false while the status is `closed`. */
   readonly canWrite: boolean
   readonly role?: string

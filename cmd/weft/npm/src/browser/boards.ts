@@ -1,0 +1,43 @@
+// The boards of all users in a browser's storage. storage.ts lists the keys of one board.
+import type { Disk } from './disk.js'
+
+export interface StoredBoard {
+  user: string
+  room: string
+  prefix: string
+}
+
+/** The number of documents that a browser keeps, apart from those with unsent work. */
+export const mostCopies = 30
+
+export const prefixOf = (...names: string[]): string => `users/${names.map((name) => `${encodeURIComponent(name)}/`).join('')}`
+
+/** Lists the boards below a prefix. It reads one key of each. */
+export async function boardsIn(disk: Disk, below: string): Promise<StoredBoard[]> {
+  const boards: StoredBoard[] = []
+  let key = await disk.firstKey(below)
+  while (key?.startsWith(below)) {
+    const [, user = '', room = ''] = key.split('/', 3)
+    const prefix = `users/${user}/${room}/`
+    boards.push({ user: decodeURIComponent(user), room: decodeURIComponent(room), prefix })
+    key = await disk.firstKey(`${prefix}\uffff`)
+  }
+  return boards
+}
+
+/** Returns the prefixes of the stored documents that have no unsent work, the longest unused first. */
+export async function spareCopies(disk: Disk, except: string): Promise<string[]> {
+  const has = async (prefix: string) => (await disk.firstKey(prefix))?.startsWith(prefix)
+  const spare: { prefix: string; usedAt: number }[] = []
+  for (const { prefix } of await boardsIn(disk, prefixOf())) {
+    if (prefix === except || !(await has(`${prefix}copy/`)) || (await has(`${prefix}edits/`))) continue
+    const [used] = await disk.read(`${prefix}used`)
+    spare.push({ prefix, usedAt: Number(used?.[1] ?? 0) })
+  }
+  return spare.sort((a, b) => a.usedAt - b.usedAt).map(({ prefix }) => prefix)
+}
+
+/** Deletes only what the room can supply again. So it loses nothing, even if another tab has just made an edit. */
+export async function evict(disk: Disk, prefixes: string[]): Promise<void> {
+  for (const prefix of prefixes) await disk.write([[`${prefix}copy/`], [`${prefix}used`]])
+}

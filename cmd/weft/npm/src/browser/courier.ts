@@ -1,0 +1,109 @@
+// Sends the stored edits of a board that is not open. It has no store, and so none of the application's definitions.
+import type { StoredBoard } from './boards.js'
+import { Confirmed } from './confirmed.js'
+import type { Disk } from './disk.js'
+import { Link, addressOf } from './link.js'
+import { Locks } from './locks.js'
+import { nameOf } from './patch.js'
+import { Pending } from './pending.js'
+import type { Edit } from './pending.js'
+import type { Platform } from './platform.js'
+import { Presence } from './presence.js'
+import { isParent } from './schema.js'
+import { cycleOf } from './screen.js'
+import { Session } from './session.js'
+import type { Message, Refusal, SessionOwner } from './session.js'
+import { Storage } from './storage.js'
+import type { SendOptions } from './types.js'
+
+export class Courier implements SessionOwner {
+  readonly link: Link
+  readonly pending: Pending
+  readonly presence = new Presence(() => {})
+  readonly state = { persistent: true }
+  tooLong = Infinity
+  readonly #storage: Storage
+  #session?: Session
+  #finish: (problem?: string) => void = () => {}
+
+  constructor(
+    platform: Platform,
+    disk: Disk,
+    readonly board: StoredBoard,
+    readonly options: SendOptions,
+  ) {
+    const confirmed = new Confirmed((key) => this.#storage.copy.touch(key))
+    this.pending = new Pending(platform.id(), confirmed, () => undefined, () => {})
+    // A logout deletes the work of open tabs too, so their locks do not count.
+    this.#storage = new Storage(new Locks({}), disk, board.prefix, this.pending)
+    this.link = new Link(platform, addressOf(options.url, board.room, options.clientId || platform.id()), {
+      getToken: () => options.getToken(board.room),
+      identify: (subject) => Promise.resolve(this.#checkSubject(subject)),
+      opened: () => (this.#session = new Session(this)),
+      received: (text) => this.#receive(JSON.parse(text) as Message),
+      probe: () => this.#session?.probe(),
+      ended: (code, text) => this.#session?.ended(code, text),
+      changed: () => {
+        const { state, reason, detail } = this.link
+        if (state === 'offline' || state === 'closed') this.#finish([reason ?? state, detail].filter(Boolean).join(': '))
+      },
+    })
+  }
+
+  /** Ends when the room has answered every edit, or else with the reason why it has not. */
+  async deliver(): Promise<string | undefined> {
+    const { signal } = this.options
+    const giveUp = () => this.link.stop(undefined, 'the signal has ended the attempt')
+    await this.#storage.load(() => true)
+    const problem = await new Promise<string | undefined>((resolve) => {
+      this.#finish = resolve
+      signal?.addEventListener('abort', giveUp)
+      if (signal?.aborted) giveUp()
+      else this.link.start()
+    })
+    signal?.removeEventListener('abort', giveUp)
+    this.link.stop('left')
+    await this.#storage.saveEdits()
+    await this.#storage.saveCopy()
+    return problem
+  }
+
+  #checkSubject(subject?: string): void {
+    if (subject && subject !== this.board.user && !this.options.anySubject) this.link.stop('other-user', `the token's subject is "${subject}"`)
+  }
+
+  #receive(message: Message): void {
+    const session = this.#session!
+    session.receive(message)
+    this.#storage.copy.pass()
+    if (message.type === 'session') this.#checkSubject(message.subject)
+    if (session.greeting?.canWrite === false) this.link.stop('no-access', 'the user may only read this board')
+    session.flush()
+    if (session.live && this.pending.edits.length === 0) this.#finish()
+  }
+
+  replaced(): void {
+    this.#storage.copy.replace()
+  }
+
+  joined(): void {
+    if (!this.pending.edits.some((edit) => this.#needsDefinitions(edit))) return
+    this.#finish('conflict: open the board to send this work')
+    this.link.stop()
+  }
+
+  /** Only a page with the board's store can migrate an update, or take back a move that closes a cycle. */
+  #needsDefinitions(edit: Edit): boolean {
+    return Object.entries(edit.patch).some(([key, entry]) => {
+      const name = nameOf(key)
+      const base = this.pending.view(key, edit)
+      const migrates = base?._exists && !('_exists' in entry) && name in edit.versions && (base._version || null) !== edit.versions[name]
+      const parents = Object.keys(entry).filter((field) => isParent(name, field, this.options.trees))
+      return migrates || parents.some((field) => cycleOf(key, field, (other) => this.pending.view(other)))
+    })
+  }
+
+  refused(refusals: Refusal[]): void {
+    for (const refusal of refusals) queueMicrotask(() => this.options.onRefused?.(refusal, this.board.room))
+  }
+}

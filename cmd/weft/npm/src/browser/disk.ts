@@ -1,0 +1,66 @@
+// Keys and values in IndexedDB.
+
+/** Values to store, by key. A missing value deletes its key, or all keys below it if the key ends in a slash. */
+export type Writes = [key: string, value?: unknown][]
+
+/** Each call is one transaction, and transactions run in the order of their calls. */
+export interface Disk {
+  read(prefix: string): Promise<[string, unknown][]>
+  /** Returns the first key that does not sort before `from`. */
+  firstKey(from: string): Promise<string | undefined>
+  write(writes: Writes): Promise<void>
+  /** Reads one value, and makes the writes that depend on it. */
+  update(key: string, decide: (value: unknown) => Writes): Promise<void>
+  /** Lets the running transactions end, and allows no others. */
+  close(): void
+}
+
+const below = (prefix: string) => IDBKeyRange.bound(prefix, `${prefix}\uffff`)
+
+/** `lost` reports that the browser has ended the connection, as when the site's data is cleared. */
+export function openDisk(name: string, table: string, create: boolean, lost?: () => void): Promise<Disk> {
+  return new Promise((resolve, reject) => {
+    const request = indexedDB.open(name)
+    request.onupgradeneeded = () => (create ? request.result.createObjectStore(table) : request.transaction!.abort())
+    request.onerror = () => reject(request.error!)
+    request.onsuccess = () => resolve(diskOf(request.result, table, lost))
+  })
+}
+
+function diskOf(database: IDBDatabase, name: string, lost?: () => void): Disk {
+  database.onclose = database.onversionchange = () => {
+    database.close()
+    lost?.()
+  }
+  const transact = <T>(mode: IDBTransactionMode, use: (table: IDBObjectStore) => T) =>
+    new Promise<T>((resolve, reject) => {
+      const transaction = database.transaction(name, mode)
+      const result = use(transaction.objectStore(name))
+      transaction.oncomplete = () => resolve(result)
+      transaction.onabort = () => reject(transaction.error ?? new Error('weft: IndexedDB has aborted a transaction'))
+    })
+  function commit(table: IDBObjectStore, writes: Writes) {
+    for (const [key, value] of writes) {
+      if (value === undefined) table.delete(key.endsWith('/') ? below(key) : key)
+      else table.put(value, key)
+    }
+    table.transaction.commit() // a closing tab would abort the transaction
+  }
+  return {
+    async read(prefix) {
+      const [keys, values] = await transact('readonly', (table) => [table.getAllKeys(below(prefix)), table.getAll(below(prefix))] as const)
+      return keys.result.map((key, i) => [key as string, values.result[i]])
+    },
+    async firstKey(from) {
+      const request = await transact('readonly', (table) => table.getKey(IDBKeyRange.lowerBound(from)))
+      return request.result as string | undefined
+    },
+    write: (writes) => transact('readwrite', (table) => commit(table, writes)),
+    update: (key, decide) =>
+      transact('readwrite', (table) => {
+        const request = table.get(key)
+        request.onsuccess = () => commit(table, decide(request.result))
+      }),
+    close: () => database.close(),
+  }
+}

@@ -1,0 +1,112 @@
+// The editor writes a text into the world only when its editing ends. This writes it after every keystroke.
+//
+// The editor replaces an open text, and loses the caret, whenever the world's text changes to anything else. So while a text is open,
+// the world has exactly that text's HTML, and the room's changes go into the open text first.
+import type { Fields } from '../patch.js'
+import type { Host } from './host.js'
+import { bytesOf, cutToFit, setHtml } from './richtext.js'
+import type { Doc, Tiptap } from './richtext.js'
+
+interface Editor {
+  _getContext?(): { resources?: { domElement?: HTMLElement | null } }
+}
+
+interface OpenText {
+  id: string
+  text: Tiptap
+  /** The element that grows with the text. A shape has none. */
+  box: Element | null
+  /** The state that the world has. */
+  saved: Doc
+}
+
+type Pair = [number, number]
+
+/** Returns the changes that give a block the size of its element. A block turns around its center, which moves as it grows. */
+function fitted(block: Fields, box: Element): Fields | undefined {
+  const { size, position, rotateZ, flip } = block as { size: Pair; position: Pair; rotateZ: number; flip: [boolean, boolean] }
+  const style = getComputedStyle(box)
+  const width = parseFloat(style.width)
+  const height = parseFloat(style.height)
+  const right = (width - size[0]) / 2
+  const down = (height - size[1]) / 2
+  if (!(Math.abs(right) > 0.25 || Math.abs(down) > 0.25)) return undefined
+  const x = flip[0] ? -right : right
+  const y = flip[1] ? -down : down
+  const shiftX = x * Math.cos(rotateZ) - y * Math.sin(rotateZ) - right
+  const shiftY = x * Math.sin(rotateZ) + y * Math.cos(rotateZ) - down
+  return { size: [width, height], position: [position[0] + shiftX, position[1] + shiftY] }
+}
+
+export class Typing {
+  #open?: OpenText
+  readonly #mostBytes: number
+
+  constructor(
+    editor: Editor,
+    readonly host: Host,
+    signal: AbortSignal,
+  ) {
+    this.#mostBytes = host.world.defs.find(({ name }) => name === 'text')?.schema.content?.def.maxLength ?? Infinity
+    const root = editor._getContext?.().resources?.domElement
+    for (const type of ['focusin', 'keydown', 'beforeinput', 'paste']) root?.addEventListener(type, (event) => this.#notice(event), { signal, capture: true })
+  }
+
+  get isOpen(): boolean {
+    return this.#open !== undefined
+  }
+
+  #notice({ target }: Event): void {
+    const element = (target as Partial<Element>).closest?.<Element & { editor?: Tiptap }>('.wov-editable-text .ProseMirror')
+    const text = element?.editor
+    if (!text || text === this.#open?.text) return
+    const id = this.host.world.idOf(Number(element.closest<HTMLElement>('.wov-block')?.dataset.entityId))
+    if (id === undefined) return
+    this.#close()
+    this.#open = { id, text, box: element.closest('.wov-sticky-note, .wov-text-block'), saved: text.state.doc }
+    // Placing a note and writing on it are one step.
+    this.host.world.endStepUnlessItCreates(`${id}/block`)
+    text.on('update', () => queueMicrotask(() => this.host.capture()))
+    // The room's text may be waiting for the input method.
+    element.addEventListener('compositionend', () => this.host.redraw(`${id}/text`))
+  }
+
+  #close(): void {
+    if (this.#open) this.host.redraw(`${this.#open.id}/text`)
+    this.#open = undefined
+  }
+
+  /** Writes the open text into the world, if it has changed. */
+  save(): void {
+    if (this.#open?.text.isDestroyed) this.#close()
+    const open = this.#open
+    if (!open || open.saved === open.text.state.doc) return
+    const { id, text, box } = open
+    const { world } = this.host
+    if (bytesOf(text) > this.#mostBytes) {
+      if (text.view.composing) return
+      cutToFit(text, open.saved, this.#mostBytes)
+      this.host.refused({ key: `${id}/text`, field: 'content', rule: 'length', problem: `may have at most ${this.#mostBytes} bytes of HTML` })
+      if (bytesOf(text) > this.#mostBytes) {
+        open.saved = text.state.doc
+        return // its own markup makes a text too long that was stored without it
+      }
+    }
+    open.saved = text.state.doc
+    world.edit(`${id}/text`, { content: text.getHTML() })
+    const growth = box && world.has(id, 'block') && fitted(world.state[`${id}/block`]!, box)
+    if (growth) world.edit(`${id}/block`, growth)
+  }
+
+  show(key: string, data: Fields): Fields {
+    const open = this.#open
+    if (!open || key !== `${open.id}/text`) return data
+    const shown = this.host.world.state[key]?.content
+    const content = data.content ?? ''
+    if (content === shown || typeof content !== 'string') return data
+    if (open.text.view.composing) return { ...data, content: shown }
+    setHtml(open.text, content)
+    open.saved = open.text.state.doc
+    return { ...data, content: open.text.getHTML() }
+  }
+}

@@ -1,0 +1,58 @@
+// Finds and sends the edits that wait in a browser, on all boards.
+import { boardsIn, prefixOf } from './boards.js'
+import { openClients } from './client.js'
+import { Courier } from './courier.js'
+import { checkAccess } from './link.js'
+import type { Edit } from './pending.js'
+import type { Platform } from './platform.js'
+import { storedEdits } from './storage.js'
+import type { SendOptions, UnsentWork } from './types.js'
+
+const lastChange = (edits: Edit[]) => edits.reduce((latest, { time }) => Math.max(latest, time), 0)
+
+/** Stores the last edits of this page's open rooms, and returns the work that cannot be stored. */
+async function storeOpenRooms(wanted?: string): Promise<UnsentWork[]> {
+  const unstored: UnsentWork[] = []
+  for (const client of openClients) {
+    const { keeper, pending } = client
+    const user = keeper.user ?? wanted ?? ''
+    if (wanted !== undefined && user !== wanted) continue
+    client.flush()
+    pending.seal()
+    await keeper.save()
+    if (keeper.works || pending.edits.length === 0) continue
+    unstored.push({ user, room: keeper.room, editedAt: lastChange(pending.edits), problem: 'unstored: only the open board has this work' })
+  }
+  return unstored
+}
+
+export async function listUnsent(platform: Platform, wanted?: string): Promise<UnsentWork[]> {
+  const unsent = await storeOpenRooms(wanted)
+  const disk = await platform.disk().catch(() => undefined)
+  if (!disk) return unsent
+  try {
+    for (const { user, room, prefix } of await boardsIn(disk, wanted === undefined ? prefixOf() : prefixOf(wanted))) {
+      const edits = await storedEdits(disk, prefix)
+      const isListed = unsent.some((work) => work.user === user && work.room === room)
+      if (edits.length > 0 && !isListed) unsent.push({ user, room, editedAt: lastChange(edits) })
+    }
+  } finally {
+    disk.close()
+  }
+  return unsent.sort((a, b) => a.editedAt - b.editedAt)
+}
+
+export async function sendUnsent(platform: Platform, options: SendOptions): Promise<UnsentWork[]> {
+  if (options?.user === undefined || options.user === null) throw new TypeError("weft: sendUnsentWork() needs user, the user's id")
+  checkAccess('sendUnsentWork', options)
+  async function deliver({ user, room }: UnsentWork) {
+    const disk = await platform.disk()
+    return new Courier(platform, disk, { user, room, prefix: prefixOf(user, room) }, options).deliver().finally(() => disk.close())
+  }
+  const left: UnsentWork[] = []
+  for (const work of await listUnsent(platform, String(options.user))) {
+    const problem = work.problem ?? (await deliver(work).catch((error: unknown) => `storage: ${String(error)}`))
+    if (problem) left.push({ ...work, problem })
+  }
+  return left
+}
