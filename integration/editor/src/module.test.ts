@@ -104,6 +104,31 @@ await test('the browser module in the editor', async (t) => {
     assert.deepEqual(new Set(Object.values((await weft.client.getDocument({ room })).authors!)), new Set(['sam', 'tess']))
   })
 
+  await t.test("the tools and the backend's routes follow grants and bans", async () => {
+    const vic = await Person.open(browser, 'vic', site, 'viewer', room, 'module')
+    await weft.client.grantSubject({ room, subject: 'vic', body: { ttl: '1h', permissions: 'readwrite' } })
+    await draw(vic, 'pen', 600, 420)
+    await has('pen-stroke', 4, [vic])
+    await weft.client.liftSubjectGrant({ room, subject: 'vic' })
+    await vic.page.locator('.wov-toolbar').waitFor({ state: 'detached' })
+    await vic.page.context().close()
+
+    const status = async (method: string, route: string) => (await fetch(`${site}/api/rooms/${room}/${route}`, { method, headers: { origin: site, cookie: 'name=eve; role=writer' } })).status
+    await weft.client.grantSubject({ room, subject: 'eve', body: { ttl: '1h', permissions: 'readonly' } })
+    assert.deepEqual([await status('GET', 'history'), await status('POST', 'delete')], [200, 403])
+    await weft.client.banSubject({ room, subject: 'eve', body: { ttl: '1h' } })
+    assert.equal(await status('GET', 'history'), 403)
+  })
+
+  await t.test('a logout sends the work of a board that was left offline', async () => {
+    await goOffline(tess)
+    await draw(tess, 'pen', 750, 420)
+    await tess.page.goto(site)
+    await tess.page.getByRole('button', { name: 'Log out' }).click()
+    await tess.page.getByLabel('Name').waitFor()
+    await has('pen-stroke', 5, [sam])
+  })
+
   await t.test('a banned user is told so', async () => {
     await weft.client.banSubject({ room, subject: 'sam', body: { ttl: '1h', reason: 'spam' } })
     await sam.page.getByText('You are banned from this board').waitFor()

@@ -22,3 +22,5 @@ export function connect(store: { adapters: object[] }, { url, room, getToken, ed
     on() {},
   }
 }
+
+export { clearStorage, sendUnsentWork } from '../../../cmd/weft/npm/dist/browser'

@@ -1,5 +1,6 @@
 // The first page, which lists the boards, and the page of a deleted board.
 
+import { clearStorage, sendUnsentWork } from '@weftsync/weft/browser'
 import { h, ref } from 'vue'
 import type { Ticket } from '../server/app'
 import type { Board } from '../server/boards'
@@ -9,8 +10,19 @@ import { avatar, button, notify, oneField, when } from './parts'
 
 const link = (board: Board) => `/?room=${board.room}`
 
+/** Leaves no board in this browser, and loses no work without asking. */
+async function logOut(url: string, user: User, boards: Board[]) {
+  const getToken = async (room: string) => (await call<Ticket>(`/api/rooms/${encodeURIComponent(room)}/token`)).credentials ?? null
+  const unsent = await sendUnsentWork({ url, user: user.id, getToken, signal: AbortSignal.timeout(30_000) })
+  const titles = unsent.map(({ room }) => `“${boards.find((board) => board.room === room)?.title ?? room}”`)
+  if (unsent.length > 0 && !confirm(`Your last changes to ${titles.join(', ')} could not be saved. Log out and lose them?`)) return
+  await call('/logout', 'POST')
+  await clearStorage(user.id)
+  location.assign('/login.html')
+}
+
 export async function boardList() {
-  const load = () => call<{ user: User; boards: Board[] }>('/api/boards')
+  const load = () => call<{ url: string; user: User; boards: Board[] }>('/api/boards')
   const list = ref(await load())
   const refresh = async () => (list.value = await load())
   setInterval(() => document.hidden || void refresh().catch(() => {}), 3000)
@@ -31,10 +43,10 @@ export async function boardList() {
   }
 
   return () => {
-    const { user, boards } = list.value
+    const { url, user, boards } = list.value
     const [present, deleted] = [false, true].map((wanted) => boards.filter((board) => Boolean(board.deleted) === wanted))
     return h('main', [
-      h('header', [h('h1', 'Boards'), h('a', { href: '/login.html', title: 'Log in as someone else' }, user.name)]),
+      h('header', [h('h1', 'Boards'), button(`Log out ${user.name}`, () => logOut(url, user, boards), { class: 'quiet' })]),
       user.canManage && oneField('Title of a new board', 'Create', async (title) => location.assign(link(await call<Board>('/api/boards', 'POST', { title })))),
       present.length > 0 ? h('ul', present.map(row)) : h('p', 'There are no boards yet.'),
       deleted.length > 0 && [h('h2', 'Deleted'), h('ul', deleted.map(row))],

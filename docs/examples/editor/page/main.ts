@@ -1,12 +1,13 @@
 // The page: the list of boards; with ?room=, a board's editor; with ?at= too, the preview of an earlier moment.
 
 import type { Schemas } from '@weftsync/weft'
+// This import comes before the editor's, which would not start on plain HTTP otherwise.
 import { connect, type Room } from '@weftsync/weft/browser'
-import type { Editor } from '@woven-canvas/core'
+import { Controls, DeselectAll, type Editor, type EditorResources } from '@woven-canvas/core'
 import { WovenCanvas, type WovenCanvasProps } from '@woven-canvas/vue'
 import '@woven-canvas/vue/style.css'
 import type { CanvasStore } from '@woven-ecs/canvas-store'
-import { type Component, createApp, h } from 'vue'
+import { type Component, createApp, h, ref } from 'vue'
 import type { Ticket } from '../server/app'
 import { call, room, roomUrl } from './backend'
 import { boardList, deletedBoard } from './boards'
@@ -29,13 +30,29 @@ const assetProvider: WovenCanvasProps['assetProvider'] = {
   resolveUrl: (id) => Promise.resolve(id.startsWith('https://') ? id : `${roomUrl}/images/${encodeURIComponent(id)}`),
 }
 
+const readonly = ref(true)
+
+/** The editor reads its option `readonly` only once, but a grant or a new token can change the user's rights at any time. */
+function setReadonly(editor: Editor, value: boolean) {
+  if (readonly.value === value) return
+  readonly.value = value
+  const resources = editor._getContext().resources as EditorResources
+  resources.readonly = value
+  if (!value) return
+  editor.command(DeselectAll)
+  editor.nextTick((ctx) => Controls.patch(ctx, { leftMouseTool: 'select', activeToolName: 'select', heldSnapshot: '' }))
+}
+
 function mount(props: WovenCanvasProps, join?: (editor: Editor, store: CanvasStore) => Room) {
   function onReady(editor: Editor, store: CanvasStore) {
     const room = join?.(editor, store)
     Object.assign(window, { board: { editor, store, room } }) // for the browser's console, and for tests
   }
   const nothing = () => h('span')
-  const slots = { 'offline-indicator': nothing, ...(props.editor?.readonly && { toolbar: nothing, 'floating-menu': nothing }) }
+  readonly.value = props.editor?.readonly ?? false
+  // A slot that returns no content shows the editor's own.
+  const forWriters = () => (readonly.value ? nothing() : [])
+  const slots = { 'offline-indicator': nothing, toolbar: forWriters, 'floating-menu': forWriters, 'file-drop-zone': forWriters }
   createApp(() => h(WovenCanvas as Component, { ...props, assetProvider, onReady }, slots)).mount('#editor')
 }
 
@@ -47,13 +64,15 @@ async function edit() {
 
   async function getToken() {
     const next = await call<Ticket>(`${roomUrl}/token`)
-    if (!next.credentials || next.url !== url || (next.user.canWrite && !user.canWrite)) location.reload()
+    if (!next.credentials || next.url !== url) location.reload()
     return next.credentials ?? null
   }
   createApp(historyPanel(ticket)).mount('#app')
   mount({ store: { history: true }, editor: { user: { userId: user.id, name: user.name }, readonly: !user.canWrite } }, (editor, store) => {
     const connection = connect(store, { url, room, getToken, editor, user: user.id })
     showStatus(connection)
+    // Until the room has answered, the login's word counts.
+    connection.subscribe(({ status, canWrite }) => (status === 'saved' || status === 'saving') && setReadonly(editor, !canWrite))
     connection.subscribe(({ reason }) => reason === 'deleted' && void getToken().catch(notify))
     return connection
   })

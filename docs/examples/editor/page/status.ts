@@ -19,6 +19,7 @@ const rules: Record<string, string> = {
   role: 'Your role may not change that.',
   lock: 'That is locked.',
   readonly: 'You can only view this board.',
+  length: 'That text is too long, so the rest was left out.',
   tree: 'A frame cannot be inside itself.',
   maxEntities: 'This board is full.',
   limit: 'This board is full.',
@@ -26,8 +27,9 @@ const rules: Record<string, string> = {
 
 const state = shallowRef<State>()
 
-function label({ status, reason, unsaved, persistent, canWrite }: State): string {
+function label({ status, reason, unsaved, persistent, canWrite, progress }: State): string {
   if (reason) return reasons[reason]
+  if (progress !== undefined) return `Loading… ${Math.round(progress * 100)} %`
   if (status === 'offline' && unsaved) return persistent ? 'Offline: kept on this device' : 'Offline: keep this tab open'
   return status === 'saved' && !canWrite ? 'View only' : labels[status]
 }

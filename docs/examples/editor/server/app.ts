@@ -1,4 +1,4 @@
-// The backend's routes. Everything but the webhook and the page's files passes identify() first.
+// The backend's routes. Everything but the webhook and the page's files passes admit() first.
 
 import { randomBytes } from 'node:crypto'
 import { serveStatic } from '@hono/node-server/serve-static'
@@ -8,6 +8,7 @@ import { bodyLimit } from 'hono/body-limit'
 import { csrf } from 'hono/csrf'
 import { HTTPException } from 'hono/http-exception'
 import { secureHeaders } from 'hono/secure-headers'
+import { admit } from './access'
 import { type Board, Boards } from './boards'
 import { asUser, history } from './history'
 import { images, maxImageBytes } from './images'
@@ -42,16 +43,6 @@ export interface Ticket {
 }
 
 const roomName = /^[a-z0-9_-]{1,64}$/
-const isImage = /^\/api\/rooms\/[^/]+\/images\//
-
-async function admit(c: Pick<Context, 'req' | 'header'>, room?: string): Promise<User> {
-  const user = await identify(c.req.raw, room)
-  if (!user) throw new HTTPException(401, { message: 'Log in first.' })
-  if (c.req.method !== 'GET' && !user.canWrite) throw new HTTPException(403, { message: 'Only writers may do this.' })
-  if (c.req.method !== 'GET' && !user.canManage && !isImage.test(c.req.path)) throw new HTTPException(403, { message: 'Your role may not do this.' })
-  c.header('Cache-Control', 'no-store')
-  return user
-}
 
 async function titleIn(c: Context): Promise<string> {
   const { title } = await c.req.json<{ title?: unknown }>()
@@ -96,12 +87,12 @@ export function createApp(config: Config) {
   app.route('/', login)
 
   app.get('/api/boards', async (c) => {
-    const user = await admit(c)
+    const user = await admit(weft, c)
     const visible = await Promise.all(boards.list().map(async (board) => ((await identify(c.req.raw, board.room)) ? [board] : [])))
-    return c.json({ user, boards: visible.flat().map((board) => ({ ...board, editedBy: names.of(board.editedBy) })) })
+    return c.json({ url: config.socketUrl, user, boards: visible.flat().map((board) => ({ ...board, editedBy: names.of(board.editedBy) })) })
   })
   app.post('/api/boards', async (c) => {
-    const user = await admit(c)
+    const user = await admit(weft, c)
     const title = await titleIn(c)
     const room = [...(title.toLowerCase().match(/[a-z0-9]{1,12}/g) ?? []).slice(0, 4), randomBytes(3).toString('hex')].join('-')
     await weft.createRoom(asUser({ room, user }))
@@ -112,7 +103,7 @@ export function createApp(config: Config) {
     const room = c.req.param('room')
     if (!roomName.test(room)) throw new HTTPException(400, { message: 'A room name has 1 to 64 of a-z, 0-9, - and _.' })
     c.set('room', room)
-    c.set('user', await admit(c, room))
+    c.set('user', await admit(weft, c, room))
     names.note(c.var.user)
     await next()
   })
