@@ -50,6 +50,7 @@ program            = $(OUT)/$1/weft$(if $(filter windows-%,$1),.exe)
 # These patterns share the tests of a module among the stages.
 WITH_TOOLS := '^Test(AdminPage|Browser|Compression|Editor|Timeline|GeneratedSchemas|MakeCluster|QuickStart|WebhookExample)'
 WITH_REDIS := '^Test(ClientOnThreeNodes|RestoreDrill|StoresOfReleases|WebhooksOutliveNodesAndRedis)$$'
+ORDINARY   := '^TestOrdinaryUse'
 MACOS      := '^TestCompilesForMacOS'
 GO_INSTALL := '^TestWithoutACheckout'
 ATTACKS    := '^Test(Attacks|Memory|Unauthenticated)'
@@ -97,7 +98,7 @@ $(OUT)/windows-%/weft.exe: $(BINARY_NEEDS)
 	GOOS=windows GOARCH=$* $(GO_BUILD) -o $@ ./cmd/weft
 
 # The library's API is generated from the program's OpenAPI description.
-$(NPM_LIBRARY): $(BIN) $(NPM_SOURCE)/node_modules/.package-lock.json $(filter-out %/generated.ts,$(wildcard $(NPM_SOURCE)/src/* $(NPM_SOURCE)/src/browser/* $(NPM_SOURCE)/scripts/*))
+$(NPM_LIBRARY): $(BIN) $(NPM_SOURCE)/node_modules/.package-lock.json $(filter-out %/generated.ts,$(wildcard $(NPM_SOURCE)/src/* $(NPM_SOURCE)/src/browser/* $(NPM_SOURCE)/src/browser/editor/* $(NPM_SOURCE)/scripts/*))
 	cd $(NPM_SOURCE) && rm -rf dist && WEFT_BIN='$(abspath $(BIN))' npm run --silent build && chmod +x dist/cli.js
 
 npm_pack = npm --prefix $(NPM_SOURCE) run --silent tarballs $1 '$(VERSION)' '$(abspath $(DIST))'
@@ -147,7 +148,7 @@ test: ## run the Go tests, the published client, the judge and, with redis-serve
 # The light stages hardly load the machine, and run beside the first stage.
 LONG_LIGHT     := test-platform test-seaweedfs test-monitoring
 LONG_WAITING   := test-judge-long test-docker test-faults test-compose test-valkey \
-  test-race test-browser test-npm test-attacks test-benchmarks test-install test-clouds kube-test
+  test-race test-browser test-ordinary test-npm test-attacks test-benchmarks test-install test-clouds kube-test
 LONG_COMPUTING := build-race emulators test-reproducible lint test-compat test-macos
 LONG_CHECKING  := chart-test chart-test-odd test-simulator
 
@@ -161,7 +162,7 @@ KUBE_PROGRAMS := kube-apiserver kube-controller-manager kube-scheduler kubelet k
 
 .PHONY: programs
 programs: ## install the programs of `make test-long` from Debian and conda-forge
-	$(INSTALL) busybox chromium curl docker docker-compose gcc golangci-lint haproxy helm-docs openssl pgbouncer postgres \
+	$(INSTALL) busybox chromium curl docker docker-compose firefox-esr gcc golangci-lint haproxy helm-docs openssl pgbouncer postgres \
 	  prometheus valkey-server weed $(KUBE_PROGRAMS)
 
 .PHONY: emulators
@@ -215,7 +216,7 @@ test-engine: ## run the engine's tests at full length; the long tests skip under
 
 .PHONY: test-client
 test-client: build $(NODE_TESTS)/node_modules/.package-lock.json $(PLAYGROUND)/node_modules/.package-lock.json ## test the binary against the published client and server
-	$(INTEGRATION_TEST) -parallel $(AT_ONCE) -skip $(WITH_REDIS)'|'$(WITH_TOOLS)'|'$(ATTACKS) $$(go list ./... | grep -v '/monitoring$$')
+	$(INTEGRATION_TEST) -parallel $(AT_ONCE) -skip $(WITH_REDIS)'|'$(WITH_TOOLS)'|'$(ORDINARY)'|'$(ATTACKS) $$(go list ./... | grep -v '/monitoring$$')
 
 .PHONY: test-cluster
 test-cluster: build $(NODE_TESTS)/node_modules/.package-lock.json ## test clusters of real processes (needs redis-server)
@@ -321,6 +322,11 @@ test-integration: test-deps test-client test-cluster test-browser test-monitorin
 .PHONY: test-browser
 test-browser: test-deps build ## test the pages in Chromium, the generated schemas and the README's commands
 	$(INTEGRATION_TEST) -run $(WITH_TOOLS) .
+
+.PHONY: test-ordinary
+test-ordinary: npm-packages build ## let real editors type, drag and undo on a cluster (ORDINARY_SEED=N ORDINARY_SEQUENCES=20 for others)
+	$(INSTALL) chromium firefox-esr redis-server
+	$(INTEGRATION_TEST) -run $(ORDINARY)$(if $(ORDINARY_SEED),/sequences -v -timeout 3h) .
 
 .PHONY: test-monitoring
 test-monitoring: build ## test the chart's dashboard and alerts in Prometheus

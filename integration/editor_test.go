@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"sync"
@@ -37,13 +36,6 @@ func TestEditor(t *testing.T) {
 			t.Fatalf("%s cannot be built; `make test-deps` installs its packages: %v\n%s", dir, err, out)
 		}
 	}
-	file := func(text string) string {
-		name := filepath.Join(t.TempDir(), "file")
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return name
-	}
 	backend, err := program.FreeAddr()
 	if err != nil {
 		t.Fatal(err)
@@ -55,9 +47,9 @@ func TestEditor(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	cluster, err := local.Start(t.Context(), local.Config{Weft: weft, Dir: t.TempDir(), Nodes: 2, Log: t.Output(), Args: []string{
-		"--auth-jwt-secret-file", file(secret), "--archive-url", archive.String(), "--rules-file", "../docs/examples/editor/rules.yaml",
-		"--api-keys-file", file(fmt.Sprintf("- {id: backend, sha256: '%x', scopes: ['rooms:read', 'rooms:write', sessions]}", sha256.Sum256([]byte(apiKey)))),
-		"--webhook-url", "http://" + backend + "/webhook", "--webhook-secret-file", file(webhookSecret), "--webhook-allow-private", "--webhook-interval", "1s",
+		"--auth-jwt-secret-file", fileWith(t, secret), "--archive-url", archive.String(), "--rules-file", "../docs/examples/editor/rules.yaml",
+		"--api-keys-file", fileWith(t, fmt.Sprintf("- {id: backend, sha256: '%x', scopes: ['rooms:read', 'rooms:write', sessions]}", sha256.Sum256([]byte(apiKey)))),
+		"--webhook-url", "http://" + backend + "/webhook", "--webhook-secret-file", fileWith(t, webhookSecret), "--webhook-allow-private", "--webhook-interval", "1s",
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -81,7 +73,7 @@ func TestEditor(t *testing.T) {
 		"../editor/dist/editor.test.js", "../editor/dist/rules.test.js", "../editor/dist/roles.test.js", "../editor/dist/module.test.js", "../editor/dist/agent.test.js")
 }
 
-// nodeControl lets the test kill and restart a node.
+// nodeControl lets the test kill, stop and restart a node.
 func nodeControl(victim *local.Node) http.Handler {
 	var mu sync.Mutex // guards victim
 	mux := http.NewServeMux()
@@ -89,6 +81,11 @@ func nodeControl(victim *local.Node) http.Handler {
 		mu.Lock()
 		defer mu.Unlock()
 		victim.Kill()
+	})
+	mux.HandleFunc("POST /stop", func(http.ResponseWriter, *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		victim.Stop()
 	})
 	mux.HandleFunc("POST /restart", func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()

@@ -15,7 +15,7 @@ export PATH=$bin/tools:$PATH:/usr/sbin:/sbin
 describe() {
   debian='' conda='' module='' npm='' least='' exact='' ask=--version digits='[0-9]+\.[0-9]+\.[0-9]+'
   case $1 in
-  busybox | chromium | containerd | curl | git | haproxy | iptables | make | npm | openssl | pgbouncer | prometheus) debian=$1 ;;
+  busybox | chromium | containerd | curl | firefox-esr | git | haproxy | iptables | make | npm | openssl | pgbouncer | prometheus) debian=$1 ;;
   cni-plugins) debian=containernetworking-plugins ;;
   docker) debian=docker.io ;;
   etcd) debian=etcd-server least=3.4 ;;
@@ -46,6 +46,7 @@ describe() {
 present() {
   case $1 in
   chromium) type -P "${CHROMIUM:-chromium}" || type -P chromium-browser || type -P google-chrome ;;
+  firefox-esr) type -P firefox-esr || type -P firefox ;;
   cni-plugins) [ -e /usr/lib/cni/ptp ] || [ -e /opt/cni/bin/ptp ] ;;
   containerd) type -P containerd ctr runc ;;
   docker) type -P docker dockerd || docker version ;;

@@ -10,7 +10,7 @@ export type Point = [x: number, y: number]
 const defaultClient = process.env.EDITOR_CLIENT ?? 'published'
 
 /** The positions of the toolbar's buttons, which have no names. */
-const tools = { select: 0, hand: 1, text: 2, embed: 4, shape: 5, frame: 6, arrow: 7, note: 8, tape: 9, pen: 10, eraser: 11 }
+export const tools = { select: 0, hand: 1, text: 2, embed: 4, shape: 5, frame: 6, arrow: 7, note: 8, tape: 9, pen: 10, eraser: 11 }
 
 /** One user of the editor, in a browser context of their own. */
 export class Person {

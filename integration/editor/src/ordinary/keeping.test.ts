@@ -1,0 +1,87 @@
+// A real browser's storage and sockets. TestOrdinaryUse runs this.
+
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { eventually } from '../eventually'
+import type { Components } from '../probe'
+import { plainHost, startSite } from './site'
+import type { User } from './user'
+
+await test('the browser module keeps work', async (t) => {
+  const site = await startSite(t)
+  const stored = async (room: string) => (await site.api.getDocument({ room })).state
+  const hasMove = (room: string) => eventually(async () => assert.deepEqual((await stored(room))['note/block'].position, [100, 160]))
+
+  async function moveOffline(user: User, room: string) {
+    await site.createBoard(room, [{ type: 'note', id: 'note', x: 100, y: 100, width: 200 }])
+    await user.visit(room)
+    user.line.cut()
+    await user.drag([200, 200], [210, 210], [200, 260])
+  }
+
+  await t.test("when the site's data is cleared under a page on plain HTTP", async (t) => {
+    const ada = await site.open(t, 'ada', { host: plainHost })
+    assert.equal(await ada.page.evaluate(() => isSecureContext), false)
+    await moveOffline(ada, 'cleared')
+    await ada.page.evaluate(() => (window.app.states.length = 0))
+    await (await ada.page.createCDPSession()).send('Storage.clearDataForOrigin', { origin: new URL(ada.page.url()).origin, storageTypes: 'indexeddb' })
+    await eventually(async () => assert.match(await ada.page.evaluate(() => window.app.states.map(({ persistent }) => persistent).join()), /false,(true,?)+$/))
+    await ada.reload()
+    await ada.comeOnline()
+    await hasMove('cleared')
+  })
+
+  await t.test('of a frozen tab', async (t) => {
+    const ada = await site.open(t, 'ada')
+    await moveOffline(ada, 'frozen')
+    await (await ada.page.createCDPSession()).send('Page.setWebLifecycleState', { state: 'frozen' })
+    await (await site.open(t, 'ada', { profile: ada.page.browserContext() })).visit('frozen')
+    await hasMove('frozen')
+  })
+
+  await t.test('of another board at a logout', async (t) => {
+    const ada = await site.open(t, 'ada')
+    const send = () => ada.page.evaluate((url) => window.app.weft.sendUnsentWork({ url, user: 'ada', getToken: (room) => window.app.token(room, 'ada') }), ada.url)
+    await moveOffline(ada, 'team/ü')
+    await ada.visit('next')
+    assert.deepEqual((await send()).map(({ room }) => room), ['team/ü'])
+    await ada.comeOnline()
+    assert.deepEqual(await send(), [])
+    assert.deepEqual(await ada.page.evaluate(() => window.app.weft.listUnsentWork()), [])
+    await hasMove('team/ü')
+  })
+
+  await t.test('that release 0.5 has stored', async (t) => {
+    const file = readFileSync('../testdata/releases/b2272f7/indexeddb.json', 'utf8')
+    const { room, document, expected, ...database } = JSON.parse(file) as { room: string; document: Components; expected: Components; name: string; table: string; rows: [string, unknown][] }
+    await site.createBoard(room)
+    await site.patch(room, document)
+    const ada = await site.open(t, 'ada')
+    await ada.page.evaluate(async ({ name, table, rows }) => {
+      const request = indexedDB.open(name)
+      request.onupgradeneeded = () => {
+        const created = request.result.createObjectStore(table)
+        for (const [key, value] of rows) created.put(value, key)
+      }
+      await new Promise((resolve) => (request.onsuccess = resolve))
+    }, database)
+    ada.line.cut()
+    await ada.visit(room)
+    assert.deepEqual(Object.values(await ada.sees()).map((sight) => sight!.words).sort(), ['', 'Kept offline'])
+    await ada.comeOnline()
+    await ada.says('saved')
+    assert.deepEqual(await stored(room), expected)
+  })
+
+  await t.test('on a line that takes longer for a board than a dead socket is given', async (t) => {
+    await site.createBoard('long', [{ type: 'note', id: 'note', text: 'Arrived', x: 100, y: 100 }])
+    await site.patch('long', { 'note/ballast': { _exists: true, bytes: randomBytes(240_000).toString('base64') } })
+    const ada = await site.open(t, 'ada')
+    ada.line.bytesPerSecond = 20_000
+    await ada.visit('long')
+    const progress = await ada.page.evaluate(() => window.app.states.flatMap(({ progress }) => progress ?? []))
+    assert.deepEqual([ada.line.connections, progress[0], progress.at(-1), (await ada.sees()).note?.words], [1, 0, 1, 'Arrived'])
+  })
+})

@@ -1,0 +1,89 @@
+// The app's backend and a browser, beside the cluster that TestOrdinaryUse has started.
+
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import type { TestContext } from 'node:test'
+import { type BrowserContext, launch } from 'puppeteer-core'
+import { createClient, mintToken } from '../../../../cmd/weft/npm/dist'
+import { Board, type NewShape } from '../../../../cmd/weft/npm/dist/editor'
+import { type Components, installProbe } from '../probe'
+import { Line } from './line'
+import { User } from './user'
+
+const setup = JSON.parse(process.env.WEFT_SETUP!) as { ports: number[]; api: string; secret: string; control: string }
+const html = `<!doctype html><meta charset=utf-8><link rel=stylesheet href=/page.css><div id=editor style="position:fixed;inset:0"></div>
+<output style="position:fixed"></output><script>(${String(installProbe)})()</script><script type=module src=/page.js></script>`
+const defaultViewport = { width: 1000, height: 700 }
+
+/** Chromium takes this name for loopback, but a page from it is no secure context. */
+export const plainHost = 'lan.test'
+
+function launchChromium() {
+  const args = ['--disable-gpu', '--disable-component-update', '--no-proxy-server', `--host-resolver-rules=MAP ${plainHost} 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1`]
+  if (process.getuid?.() === 0) args.push('--no-sandbox')
+  return launch({ executablePath: process.env.CHROMIUM, pipe: true, args, defaultViewport })
+}
+
+/** Whatever is not for loopback goes to a proxy that hangs up. */
+async function launchFirefox(t: TestContext) {
+  const deadEnd = await Line.to(() => 0)
+  deadEnd.cut()
+  t.after(() => deadEnd.close())
+  const proxy = { type: 1, http: '127.0.0.1', http_port: deadEnd.port, ssl: '127.0.0.1', ssl_port: deadEnd.port, failover_direct: false, allow_bypass: false }
+  const extraPrefsFirefox = { 'network.dns.disabled': true, ...Object.fromEntries(Object.entries(proxy).map(([name, value]) => [`network.proxy.${name}`, value])) }
+  return launch({ browser: 'firefox', executablePath: process.env.FIREFOX, extraPrefsFirefox, defaultViewport, timeout: 120_000 })
+}
+
+export type Site = Awaited<ReturnType<typeof startSite>>
+
+export async function startSite(t: TestContext, browserName = 'chromium') {
+  const backend = createServer((request, response) => {
+    const { pathname, searchParams } = new URL(request.url!, 'http://127.0.0.1')
+    const { room, user } = Object.fromEntries(searchParams)
+    if (pathname === '/token') return response.end(mintToken({ secret: setup.secret, room, subject: user, canWrite: user !== 'viewer', ttlSeconds: 3600 }).token)
+    const type = { '/page.js': 'javascript', '/page.css': 'css' }[pathname]
+    const noWebFonts = "default-src 'self' 'unsafe-inline' 'unsafe-eval' data: blob: ws://127.0.0.1:* http://127.0.0.1:*"
+    response.writeHead(200, { 'Content-Type': `text/${type ?? 'html'}`, 'Content-Security-Policy': noWebFonts, 'Cache-Control': 'max-age=3600' })
+    response.end(type ? readFileSync(new URL(`.${pathname}`, import.meta.url)) : html)
+  })
+  await once(backend.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => backend.close())
+  const browser = await (browserName === 'firefox' ? launchFirefox(t) : launchChromium())
+  t.after(() => browser.close())
+  const api = createClient({ url: setup.api })
+  const patch = (room: string, components: Components) => api.patchDocument({ room, body: { documentPatches: [components] } })
+  let turn = 0
+
+  return {
+    api,
+    patch,
+
+    async createBoard(room: string, shapes: NewShape[] = []) {
+      const board = new Board()
+      for (const shape of shapes) board.add(shape)
+      await api.createRoom({ room })
+      if (shapes.length > 0) await patch(room, board.takePatch())
+    },
+
+    /** Opens a tab until a test ends, by default in a browser profile of its own. */
+    async open(t: TestContext, name: string, { profile, host = '127.0.0.1' }: { profile?: BrowserContext; host?: string } = {}): Promise<User> {
+      const line = await Line.to(() => setup.ports[turn++ % setup.ports.length])
+      const context = profile ?? (await browser.createBrowserContext())
+      const user = new User(name, await context.newPage(), line)
+      t.after(() => line.close())
+      if (!profile) t.after(() => browser.connected && context.close())
+      await user.page.goto(`http://${host}:${(backend.address() as AddressInfo).port}/`)
+      return user
+    },
+
+    async restartNode(node: number, how: 'kill' | 'stop') {
+      for (const step of [how, 'restart']) {
+        const response = await fetch(`${setup.control}/${node}/${step}`, { method: 'POST' })
+        assert.ok(response.ok, await response.text())
+      }
+    },
+  }
+}

@@ -1,0 +1,109 @@
+import assert from 'node:assert/strict'
+import type { KeyInput, Page } from 'puppeteer-core'
+import { eventually } from '../eventually'
+import { type Point, tools } from '../person'
+import type { Line } from './line'
+import type { Visit } from './page'
+import { readScreen, type Screen } from './screen'
+
+/** Someone at one tab. Unlike `Person`, it uses Puppeteer, which can also drive a Firefox from Debian. */
+export class User {
+  room = ''
+  readonly errors: string[] = []
+  private clicksAway = 0
+
+  constructor(
+    public name: string,
+    readonly page: Page,
+    readonly line: Line,
+  ) {
+    page.on('pageerror', (error) => this.errors.push(error instanceof Error ? `${error.message} ${error.stack}` : String(error)))
+  }
+
+  get url(): string {
+    return `ws://127.0.0.1:${this.line.port}`
+  }
+
+  /** Opens a board, and waits for the room, or without a network for the stored board. */
+  async visit(room: string) {
+    this.room = room
+    await this.page.evaluate((visit: Visit) => window.app.show(visit), { url: this.url, room, user: this.name })
+    await this.says(this.line.isCut ? 'offline' : 'saved')
+    await this.frames(4)
+  }
+
+  async reload() {
+    await this.page.reload()
+    await this.visit(this.room)
+  }
+
+  async comeOnline() {
+    this.line.isCut = false
+    await this.page.evaluate(() => dispatchEvent(new Event('online')))
+  }
+
+  async says(status: string) {
+    const said = () => this.page.evaluate(() => window.board && document.querySelector('output')!.value)
+    await eventually(async () => assert.equal(await said(), status, `${this.name}'s page does not say "${status}" ${this.errors.join()}`))
+  }
+
+  async sees(): Promise<Screen> {
+    await this.frames(4)
+    assert.deepEqual(this.errors, [], `the page of ${this.name} threw`)
+    return this.page.evaluate(readScreen)
+  }
+
+  async frames(count = 2) {
+    await this.page.evaluate(async (count) => {
+      while (count-- > 0) await window.probe.frame()
+    }, count)
+  }
+
+  /** Does nothing for as long as the editor needs to end a step of undo. */
+  async pause() {
+    await this.frames(70)
+  }
+
+  private async step(input: Promise<unknown>) {
+    await input
+    await this.frames()
+  }
+
+  async drag(first: Point, ...others: Point[]) {
+    const { mouse } = this.page
+    await this.step(mouse.move(...first))
+    await this.step(mouse.down())
+    for (const point of others) await this.step(mouse.move(...point))
+    await this.step(mouse.up())
+  }
+
+  async press(...keys: KeyInput[]) {
+    for (const key of keys) await this.page.keyboard.down(key)
+    await this.frames()
+    for (const key of keys.toReversed()) await this.page.keyboard.up(key)
+    await this.frames()
+  }
+
+  async pick(tool: keyof typeof tools) {
+    const corners = await this.page.$$eval('.wov-toolbar > .wov-toolbar-button', (buttons) => buttons.map((button) => button.getBoundingClientRect()).map(({ x, y }) => [x, y]))
+    const [x, y] = corners[tools[tool]].map(Math.round)
+    await this.drag([x + 20, y + 20])
+  }
+
+  /** The point alternates: two quick clicks on the same point would create a text. */
+  async clickAway() {
+    await this.drag([900 + 50 * (this.clicksAway++ % 2), 670])
+  }
+
+  /** Clicks until a text has the caret, and reports whether one has. */
+  async openText(point: Point): Promise<boolean> {
+    for (let clicks = 0; clicks < 2; clicks++) {
+      await this.drag(point)
+      await this.frames(4)
+      if (!(await this.page.evaluate(() => !!document.querySelector('[data-edited]')))) continue
+      await eventually(async () => assert.ok(await this.page.evaluate(() => (document.activeElement as HTMLElement).isContentEditable)))
+      return true
+    }
+    return false
+  }
+}
