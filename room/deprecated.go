@@ -191,7 +191,7 @@ type Request = request.Request
 // RequestKind is the type of a request.
 //
 // Deprecated: Use [Host].
-type RequestKind = request.RequestKind
+type RequestKind = request.Kind
 
 // RestoreState rebuilds a state from a snapshot and a checkpoint.
 //

@@ -234,7 +234,7 @@ func TestNoClientBringsErasedContentBack(t *testing.T) {
 func TestFirstRulesRefuseTheArchivesRequests(t *testing.T) {
 	s := tell(t, `{"a":{"_exists":true}}`)
 	s.limits.FirstRules = true
-	for _, kind := range []request.RequestKind{request.AskErase, request.AskRecover, request.AskArchive} {
+	for _, kind := range []request.Kind{request.AskErase, request.AskRecover, request.AskArchive} {
 		if a := s.apply(Event{Kind: Asked, Request: &request.Request{Kind: kind}}); !errors.Is(a.Err(), request.ErrUpgrading) || a.Guarded {
 			t.Errorf("%s: %+v", kind, a)
 		}

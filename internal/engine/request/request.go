@@ -15,7 +15,7 @@ import (
 // sessions' messages, and its outcome depends only on the room and the request, so it can be stored
 // in a log.
 type Request struct {
-	Kind RequestKind `json:"kind"`
+	Kind Kind `json:"kind"`
 	// Client is the client that a write is attributed to, or the client to ban.
 	Client string `json:"client,omitempty"`
 	// Subject is who makes the request, for the history.
@@ -64,50 +64,50 @@ type Past struct {
 	Revives bool `json:"revives,omitempty"`
 }
 
-// RequestKind is the type of a request.
-type RequestKind string
+// Kind is the type of a request.
+type Kind string
 
 // The kinds of request.
 const (
-	AskInfo    RequestKind = "info"
-	AskRead    RequestKind = "read"    // Keys or Whole; Text is a search.Query, which the engine leaves to its driver
-	AskWrite   RequestKind = "write"   // Client, If, Keys, Key, Body, Text
-	AskCreate  RequestKind = "create"  // Text
-	AskRestore RequestKind = "restore" // Client, If, Keys, Key, Body, DryRun, OnlyDeleted, Past, Text
-	AskRevert  RequestKind = "revert"  // Client, If, Key, Body, DryRun, Past, Text
-	AskDelete  RequestKind = "delete"  // For
-	AskBan     RequestKind = "ban"     // Client, For, Reason; a zero For lifts the ban
-	AskBans    RequestKind = "bans"
-	AskSay     RequestKind = "say"  // Text
-	AskNotice  RequestKind = "tell" // reports the latest changes in a notice, not in the answer
+	AskInfo    Kind = "info"
+	AskRead    Kind = "read"    // Keys or Whole; Text is a search.Query, which the engine leaves to its driver
+	AskWrite   Kind = "write"   // Client, If, Keys, Key, Body, Text
+	AskCreate  Kind = "create"  // Text
+	AskRestore Kind = "restore" // Client, If, Keys, Key, Body, DryRun, OnlyDeleted, Past, Text
+	AskRevert  Kind = "revert"  // Client, If, Key, Body, DryRun, Past, Text
+	AskDelete  Kind = "delete"  // For
+	AskBan     Kind = "ban"     // Client, For, Reason; a zero For lifts the ban
+	AskBans    Kind = "bans"
+	AskSay     Kind = "say"  // Text
+	AskNotice  Kind = "tell" // reports the latest changes in a notice, not in the answer
 
-	AskGuardedCreate RequestKind = "guarded create" // as AskCreate, and If, Key, Body
-	AskGuardedDelete RequestKind = "guarded delete" // as AskDelete, and If, Key, Body
+	AskGuardedCreate Kind = "guarded create" // as AskCreate, and If, Key, Body
+	AskGuardedDelete Kind = "guarded delete" // as AskDelete, and If, Key, Body
 )
 
 // Requests that concern the archive.
 const (
-	AskErase   RequestKind = "erase"   // as AskGuardedDelete; also for a room that is already deleted
-	AskRecover RequestKind = "recover" // Text is a snapshot with changes that the room has lost
-	AskArchive RequestKind = "archive" // changes nothing; the host archives the room at once
+	AskErase   Kind = "erase"   // as AskGuardedDelete; also for a room that is already deleted
+	AskRecover Kind = "recover" // Text is a snapshot with changes that the room has lost
+	AskArchive Kind = "archive" // changes nothing; the host archives the room at once
 )
 
 // AskRemind has a session sent its pending corrections, although it has sent no patch since its reconnect. Client
 // is the session's id. It changes nothing.
-const AskRemind RequestKind = "remind"
+const AskRemind Kind = "remind"
 
 // AskModerate imposes a measure about a subject: Measure, For. A zero For lifts it.
-const AskModerate RequestKind = "moderate"
+const AskModerate Kind = "moderate"
 
 // Moderates reports whether a request imposes or lifts a measure. Such a request may be repeated.
 func Moderates(r *Request) bool { return r.Kind == AskBan || r.Kind == AskModerate }
 
 // guarded maps each guarded kind of request to its plain kind. They are kinds of their own because an
 // earlier release would ignore the guard of a kind that it knows, and carry the request out.
-var guarded = map[RequestKind]RequestKind{AskGuardedCreate: AskCreate, AskGuardedDelete: AskDelete, AskErase: AskDelete}
+var guarded = map[Kind]Kind{AskGuardedCreate: AskCreate, AskGuardedDelete: AskDelete, AskErase: AskDelete}
 
 // Unguarded returns the kind that has the same effect, without a [Guard].
-func (k RequestKind) Unguarded() RequestKind {
+func (k Kind) Unguarded() Kind {
 	if plain, ok := guarded[k]; ok {
 		return plain
 	}
@@ -121,7 +121,7 @@ func (r *Request) TakesSpace() bool {
 }
 
 // Adds reports whether a request may add to a document.
-func (k RequestKind) Adds() bool {
+func (k Kind) Adds() bool {
 	return k == AskWrite || k.Unguarded() == AskCreate || k == AskRestore || k == AskRevert
 }
 
@@ -131,7 +131,7 @@ func (r *Request) Begins() bool {
 }
 
 // Reads reports whether a request changes nothing.
-func (k RequestKind) Reads() bool {
+func (k Kind) Reads() bool {
 	return k == AskInfo || k == AskRead || k == AskBans || k == AskSay || k == AskArchive || k == AskRemind
 }
 

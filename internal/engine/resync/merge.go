@@ -107,7 +107,9 @@ func (m *Merge) addSingleton(p *protocol.ComponentPatch) {
 	}
 	if c == nil {
 		m.replace(p)
-	} else if p.Exists == protocol.Creates && m.doc.Value(c, patch.ExistsTrue.Name).IsZero() {
+		return
+	}
+	if p.Exists == protocol.Creates && m.doc.Value(c, patch.ExistsTrue.Name).IsZero() {
 		m.completeSingleton(c, p)
 	} else {
 		m.mergeFields(c, p)
