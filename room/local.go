@@ -16,7 +16,7 @@ var _ Host = (*Manager)(nil)
 type driven = driver.Driven
 
 func (m *Manager) host() driver.Host {
-	return driver.Host{Ask: m.ask, Limits: m.config.Limits.Limits, Storage: m.config.Storage, Rules: m.config.Rules, Journal: m.config.Journal}
+	return driver.Host{Ask: m.ask, Limits: m.config.Limits.Limits, Storage: m.config.Storage, Rules: m.config.Rules, Journal: m.config.Journal, CPU: m.cpu}
 }
 
 // ask sends a request to a room, loading the room if necessary. If the request may change the

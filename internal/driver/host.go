@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/journal"
@@ -30,6 +31,8 @@ type Host struct {
 	// Rules and Journal may be nil.
 	Rules   *rules.Rules
 	Journal *journal.Journal
+	// CPU is the limit on the host's heavy computation, or nil.
+	CPU *flow.CPU
 }
 
 type (

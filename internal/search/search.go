@@ -2,7 +2,8 @@
 package search
 
 import (
-	"maps"
+	"cmp"
+	"context"
 	"slices"
 	"strings"
 
@@ -23,7 +24,7 @@ type Query struct {
 	Exact Names  `json:"exact,omitempty"` // the fields whose value must equal Text, such as references
 
 	Fields Names  `json:"fields,omitempty"` // the fields to return; empty means all
-	After  string `json:"after,omitempty"`  // an [Entity.ID]
+	After  string `json:"after,omitempty"`  // an [Entity.ID], or [AfterEmpty]
 	Limit  int    `json:"limit"`
 }
 
@@ -59,24 +60,50 @@ type Entity struct {
 	Components []*document.Component
 }
 
-// Find returns the first entities that match, in the order of their ids.
-func (q *Query) Find(s *document.Snapshot) (found []Entity) {
-	candidates := map[string][]*document.Component{}
-	for c := range document.ComponentsOf(s).Live() {
-		if id, name := split(c); name != "" && id > q.After && (len(q.IDs) == 0 || q.IDs[id]) {
-			candidates[id] = append(candidates[id], c)
-		}
-	}
+// AfterEmpty is the [Query.After] that leaves out only the entity with the empty id. No other id sorts before it.
+const AfterEmpty = "\x00"
+
+// Find returns the first entities that match, in the order of their ids. It fails only if ctx ends. It goes through the
+// whole document, so a host calls it during a turn on its CPU.
+func (q *Query) Find(ctx context.Context, s *document.Snapshot) (found []Entity, err error) {
 	hasText := q.textMatcher()
-	for _, id := range slices.Sorted(maps.Keys(candidates)) {
-		if len(found) >= q.Limit {
-			break
+	var components []*document.Component
+	for rest := q.candidates(s); len(rest) > 0 && len(found) < q.Limit; {
+		if err := ctx.Err(); err != nil {
+			return nil, err
 		}
-		if components := candidates[id]; q.hasComponents(components) && (q.Text == "" || slices.ContainsFunc(components, hasText)) {
-			found = append(found, Entity{id, components})
+		id := rest[0].entity
+		components = components[:0]
+		for ; len(rest) > 0 && rest[0].entity == id; rest = rest[1:] {
+			components = append(components, rest[0].component)
+		}
+		if q.hasComponents(components) && (q.Text == "" || slices.ContainsFunc(components, hasText)) {
+			found = append(found, Entity{id, slices.Clone(components)})
 		}
 	}
-	return found
+	return found, nil
+}
+
+type candidate struct {
+	entity    string
+	position  int
+	component *document.Component
+}
+
+// candidates returns the components whose entities have a fitting id, by that id and then in the document's order.
+func (q *Query) candidates(s *document.Snapshot) (list []candidate) {
+	if len(q.IDs) == 0 {
+		list = make([]candidate, 0, s.Len())
+	}
+	for c := range document.ComponentsOf(s).Live() {
+		id, name := split(c)
+		follows := q.After == "" || id > q.After
+		if name != "" && follows && (len(q.IDs) == 0 || q.IDs[id]) {
+			list = append(list, candidate{id, len(list), c})
+		}
+	}
+	slices.SortFunc(list, func(a, b candidate) int { return cmp.Or(strings.Compare(a.entity, b.entity), a.position-b.position) })
+	return list
 }
 
 func (q *Query) hasComponents(components []*document.Component) bool {
@@ -93,7 +120,8 @@ func (q *Query) hasComponents(components []*document.Component) bool {
 func (q *Query) Narrow(s *document.Snapshot) *document.Snapshot {
 	var needed []*document.Component
 	hasText := q.textMatcher()
-	for _, e := range q.Find(s) {
+	found, _ := q.Find(context.Background(), s) // this context never ends
+	for _, e := range found {
 		before := len(needed)
 		for _, c := range e.Components {
 			if _, name := split(c); q.Components[name] || q.chosen(c) != nil || q.Text != "" && hasText(c) {

@@ -1,10 +1,24 @@
 package search
 
 import (
+	"context"
+	"errors"
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/document"
 )
+
+func TestSearchEndsWithItsContext(t *testing.T) {
+	s, err := document.ParseSnapshot([]byte(`{"timestamp":1,"state":{"a/box":{"_exists":true}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := (&Query{Limit: 1}).Find(ctx, s); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}
 
 func TestNarrowKeepsOnlyWhatTheResultNeeds(t *testing.T) {
 	whole, err := document.ParseSnapshot([]byte(`{"timestamp":7,"authors":{"a":"ada"},"state":{
@@ -23,7 +37,8 @@ func TestNarrowKeepsOnlyWhatTheResultNeeds(t *testing.T) {
 	} {
 		result := func(s *document.Snapshot) string {
 			var b []byte
-			for _, e := range q.Find(s) {
+			found, _ := q.Find(t.Context(), s)
+			for _, e := range found {
 				b = q.AppendJSON(b, e)
 			}
 			return string(b)

@@ -23,6 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/webhook"
@@ -108,6 +109,7 @@ type api struct {
 	config    Config
 	moderator room.Moderator // nil if the host is none
 	driven    driver.Host    // zero, and so without rules, unless the host is one of Weft's
+	cpu       *flow.CPU      // the host's, if it shares that
 	mux       *http.ServeMux
 	spec      *huma.OpenAPI
 	bodies    *bodies
@@ -139,6 +141,7 @@ func New(c Config) (http.Handler, error) {
 	}
 	a.moderator, _ = c.Host.(room.Moderator)
 	a.driven, _ = driver.HostOf(c.Host)
+	a.cpu = cmp.Or(a.driven.CPU, flow.NewCPU(flow.HalfOfProcessors()))
 	var err error
 	if a.metrics, err = newMetrics(c.Registerer, a.driven.Rules); err != nil {
 		return nil, fmt.Errorf("roomhttp: %w", err)

@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/internal/search"
 	"github.com/weftsync/weft/room"
@@ -133,8 +134,12 @@ func (a *api) find(x *exchange, q *search.Query, at history.Moment) (found []sea
 	if err != nil {
 		return nil, 0, free, err
 	}
-	found, size := q.Find(s), 0
+	found, err = a.search(x, q, s)
 	free()
+	if err != nil {
+		return nil, 0, func() {}, err
+	}
+	size := 0
 	for _, e := range found {
 		for _, c := range e.Components {
 			size += c.TextSize()
@@ -143,6 +148,21 @@ func (a *api) find(x *exchange, q *search.Query, at history.Moment) (found []sea
 	free, err = a.bodies.hold(x, budget.Sending, int64(size))
 	return found, s.Timestamp(), free, err
 }
+
+// search waits for a turn on the CPU, which also bounds how many searches have their index in memory.
+func (a *api) search(x *exchange, q *search.Query, s *room.Snapshot) ([]search.Entity, error) {
+	const componentBytes = 200 // typical of a drawing
+	job := flow.Work(x.room, s.Len()*componentBytes)
+	if err := a.cpu.Acquire(x.r.Context(), job); err != nil {
+		return nil, err
+	}
+	defer a.cpu.Release(job)
+	return q.Find(x.r.Context(), s)
+}
+
+// afterEmptyID is the cursor of a page that ends with the empty id, since an empty cursor means the first page. No id
+// has a slash.
+const afterEmptyID = "/"
 
 func (a *api) listEntities(x *exchange) error {
 	limit, badLimit := x.limit()
@@ -153,6 +173,9 @@ func (a *api) listEntities(x *exchange) error {
 	q := &search.Query{
 		IDs: search.NamesOf(x.query("id")...), Components: search.NamesOf(x.names("component")...), Text: x.text("text"), In: search.NamesOf(x.names("in")...),
 		Fields: search.NamesOf(x.names("fields")...), After: x.text("after"), Limit: limit + 1, // the extra entity shows that another page follows
+	}
+	if q.After == afterEmptyID {
+		q.After = search.AfterEmpty
 	}
 	if q.Text == "" && len(q.In) > 0 {
 		return problem(http.StatusBadRequest, "the parameter in says where to look for text, which is missing")
@@ -168,7 +191,7 @@ func (a *api) listEntities(x *exchange) error {
 	}
 	next := []byte("null")
 	if len(found) > limit {
-		found, next = found[:limit], protocol.AppendQuoted(nil, found[limit-1].ID)
+		found, next = found[:limit], protocol.AppendQuoted(nil, cmp.Or(found[limit-1].ID, afterEmptyID))
 	}
 	b := fmt.Appendf(nil, `{"timestamp":%d,"items":[`, timestamp)
 	for i, e := range found {

@@ -1,11 +1,18 @@
 package roomhttp
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/search"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/rulesfile"
 )
@@ -157,4 +164,26 @@ func TestSchemaInForceIsServed(t *testing.T) {
 	if got := fmt.Sprint(block["rank"].Format, block["size"].ElementDef.Range, content.Format, content.MaxLength); got != "rank[-1e+09 1e+09]html10000" {
 		t.Errorf("the schema has %s", got)
 	}
+}
+
+func TestEntityWithTheEmptyIDIsFound(t *testing.T) {
+	x := start(t)
+	x.do("PUT", "/v1/rooms/r", `{"timestamp":1,"state":{"a/Note":{"_exists":true},"!/Note":{"_exists":true},"/Note":{"_exists":true}}}`).lists(201, "timestamp", "1")
+	x.finds("limit=1", " ! a")
+	x.finds("component=Note", " ! a")
+}
+
+func TestSearchWaitsForItsTurnUntilItsRequestEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := &api{cpu: flow.NewCPU(1)}
+		if err := a.cpu.Acquire(t.Context(), flow.Work("other", 0)); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		x := &exchange{r: httptest.NewRequestWithContext(ctx, "GET", "/", nil)}
+		if _, err := a.search(x, &search.Query{Limit: 1}, new(room.Snapshot)); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v", err)
+		}
+	})
 }
