@@ -13,12 +13,12 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/logfile"
 	"github.com/weftsync/weft/room"
 )
@@ -26,8 +26,9 @@ import (
 // File is the queue for a single node, stored in a folder, and the [room.NoticeLog] of its manager.
 // Create one with [OpenFile].
 //
-// An event is written before the room proceeds, so it survives any process exit. A power failure
-// may lose the last second. The queue also records each room's sessions and notice mark, so the
+// An event is written before the room proceeds, so it survives any process exit, unless the disk
+// stalls. A power failure may lose the last second.
+// The queue also records each room's sessions and notice mark, so the
 // next process can report the sessions that ended with this one.
 //
 // Events are stored in files of a few MiB, each starting with a snapshot of that state. Files that
@@ -41,15 +42,21 @@ type File struct {
 	stop   chan struct{}
 	tasks  sync.WaitGroup
 
+	writes  chan chan struct{} // takes a request to write, which is closed when that is done
+	stalled atomic.Bool        // the last write was slow, so no room waits for the next
+	writing sync.Mutex         // held while file is appended to or restarted; taken before mu
+	file    logfile.File
+
 	mu        sync.Mutex
 	rooms     map[string]*roomRecord // rooms currently loaded
 	left      []string               // rooms left over from the previous process
 	sequence  int64                  // the highest so far
 	next      int64                  // number of the next event
-	file      logfile.File
-	firsts    []int64         // number of each file's first event; the current file is last
-	unwritten []byte          // bytes not yet written to disk
-	places    map[int64]place // event number to the position of the following event
+	size      int64                  // of file
+	failing   bool                   // the last write has failed
+	firsts    []int64                // number of each file's first event; the current file is last
+	unwritten []byte                 // bytes not yet written to disk
+	places    map[int64]place        // event number to the position of the following event
 
 	failed, lost rate.Sometimes   // rate limits for logging disk failures
 	unlogged     driver.Callbacks // log calls for keep to make, since callers hold a room's lock
@@ -102,7 +109,7 @@ func OpenFile(dir string, log *slog.Logger, dropped func(events int64)) (*File, 
 		log = slog.New(slog.DiscardHandler)
 	}
 	q := &File{dir: dir, log: log, drop: dropped, rooms: map[string]*roomRecord{}, places: map[int64]place{}, next: 1, woken: make(chan struct{}, 1), stop: make(chan struct{}),
-		failed: rate.Sometimes{Interval: logAgain}, lost: rate.Sometimes{Interval: logAgain}}
+		writes: make(chan chan struct{}), failed: rate.Sometimes{Interval: logAgain}, lost: rate.Sometimes{Interval: logAgain}}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("the webhook folder cannot be created: %w", err)
 	}
@@ -119,6 +126,7 @@ func OpenFile(dir string, log *slog.Logger, dropped func(events int64)) (*File, 
 	}
 	q.left = slices.Sorted(maps.Keys(q.rooms))
 	q.tasks.Go(q.keep)
+	q.tasks.Go(q.writeAll)
 	return q, nil
 }
 
@@ -220,6 +228,7 @@ func (q *File) begin() error {
 	if err := q.file.Restart(q.path(q.next), append(text, '\n')); err != nil {
 		return err
 	}
+	q.size = q.file.Size()
 	if n := len(q.firsts); n > 0 && q.firsts[n-1] == q.next {
 		// The last file has no events, at most unloaded rooms, so it was rewritten.
 		q.firsts = q.firsts[:n-1]
@@ -248,34 +257,32 @@ func (q *File) Left() []string { return q.left }
 // Append implements [room.NoticeLog].
 func (q *File) Append(id string, mark room.NoticeMark, notices []room.Notice) {
 	q.mu.Lock()
-	defer q.mu.Unlock()
+	defer q.unlockAndWrite()
 	for i := range notices {
 		q.drop(int64(notices[i].Unreported))
 		q.appendLocked(&Event{Room: id, Notice: notices[i]}, &mark)
 	}
-	q.writeLocked()
 }
 
 // KeepMark stores a loaded room's mark between two notices. A room calls it before it saves changes that
 // it has not reported yet, because the mark has their authors.
 func (q *File) KeepMark(id string, mark room.NoticeMark) {
 	q.mu.Lock()
-	defer q.mu.Unlock()
+	defer q.unlockAndWrite()
 	t := q.rooms[id]
-	if t == nil || len(q.unwritten) > 0 { // while the disk fails, the buffer is for events
+	if t == nil || q.failing { // while the disk fails, the buffer is for events
 		return
 	}
 	mark.Last = t.Mark.Last
 	l := line{Marked: &id, Mark: &mark}
 	q.learn(&l)
 	q.putLocked(&l)
-	q.writeLocked()
 }
 
 // Refused records that clients were refused entry to a room.
 func (q *File) Refused(id string, r Refusals) {
 	q.mu.Lock()
-	defer q.mu.Unlock()
+	defer q.unlockAndWrite()
 	now := room.Clock(time.Now())
 	e := &Event{Room: id, Notice: room.Notice{Kind: SessionRefused, Sequence: now, At: now}, Refused: &r}
 	var mark *room.NoticeMark
@@ -283,7 +290,6 @@ func (q *File) Refused(id string, r Refusals) {
 		mark = &t.Mark
 	}
 	q.appendLocked(e, mark)
-	q.writeLocked()
 }
 
 // appendLocked numbers an event. It raises the event's sequence if needed to keep the room's
@@ -307,14 +313,13 @@ func (q *File) appendLocked(e *Event, mark *room.NoticeMark) {
 // Forget implements [room.NoticeLog].
 func (q *File) Forget(id string) {
 	q.mu.Lock()
-	defer q.mu.Unlock()
+	defer q.unlockAndWrite()
 	if q.rooms[id] == nil {
 		return
 	}
 	l := line{Forget: id}
 	q.learn(&l)
 	q.putLocked(&l)
-	q.writeLocked()
 }
 
 func (q *File) putLocked(l *line) {
@@ -325,22 +330,6 @@ func (q *File) putLocked(l *line) {
 		return
 	}
 	q.unwritten = append(append(q.unwritten, text...), '\n')
-}
-
-// writeLocked writes the buffered lines. On failure it keeps them for the next call.
-func (q *File) writeLocked() {
-	if len(q.unwritten) == 0 {
-		return
-	}
-	if err := q.file.Append(q.unwritten); err != nil {
-		q.failed.Do(func() { q.logLater("webhooks cannot be written; they wait in memory", "error", err) })
-		return
-	}
-	q.unwritten = q.unwritten[:0]
-	if cap(q.unwritten) > 64<<10 {
-		q.unwritten = nil
-	}
-	flow.Wake(q.woken)
 }
 
 // Empty reports whether all endpoints are done with the queue, apart from parked events.
@@ -377,9 +366,7 @@ func (q *File) logLater(message string, args ...any) {
 
 // sync flushes the current file to stable storage. It does not hold q.mu during the fsync.
 func (q *File) sync() error {
-	q.mu.Lock()
-	q.writeLocked()
-	q.mu.Unlock()
+	q.write()
 	return q.file.Sync()
 }
 
@@ -389,9 +376,11 @@ func (q *File) trim() error {
 	if err := q.ledger.file.Sync(); err != nil { // it is about to hold the only copy of parked events
 		return err
 	}
+	q.writing.Lock()
+	defer q.writing.Unlock()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.file.Size() > maxEventsFile && len(q.unwritten) == 0 {
+	if q.size > maxEventsFile && len(q.unwritten) == 0 {
 		if err := q.begin(); err != nil {
 			return err
 		}

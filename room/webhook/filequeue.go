@@ -66,7 +66,7 @@ func (q *File) Wake(context.Context) error {
 func (q *File) Read(_ context.Context, after Cursor, n int) (events []Queued, more int, err error) {
 	last := after.number()
 	q.mu.Lock()
-	next, size := q.next, q.file.Size()
+	next, size := q.next, q.size
 	if last = max(last, q.firsts[0]-1); last+1 >= next {
 		q.mu.Unlock()
 		return nil, 0, nil
