@@ -15,7 +15,7 @@ export PATH=$bin/tools:$PATH:/usr/sbin:/sbin
 describe() {
   debian='' conda='' module='' npm='' least='' exact='' ask=--version digits='[0-9]+\.[0-9]+\.[0-9]+'
   case $1 in
-  busybox | chromium | containerd | curl | firefox-esr | git | haproxy | iptables | make | npm | openssl | pgbouncer | prometheus) debian=$1 ;;
+  busybox | chromium | containerd | curl | firefox-esr | git | haproxy | iptables | make | npm | openssl | pgbouncer | prometheus | strace) debian=$1 ;;
   cni-plugins) debian=containernetworking-plugins ;;
   docker) debian=docker.io ;;
   etcd) debian=etcd-server least=3.4 ;;

@@ -114,7 +114,13 @@ var (
 // Erase implements [Eraser]. It saves the erased room, and then removes earlier copies from a [Purger] and from
 // the write-ahead log.
 func (m *Manager) Erase(ctx context.Context, id string, closedFor time.Duration, g Guard) error {
-	if _, err := m.host().Erase(ctx, id, closedFor, request.Guard(g)); err != nil {
+	_, err := m.host().Erase(ctx, id, closedFor, request.Guard(g))
+	if errors.Is(err, ErrNoRoom) { // the log may have kept changes aside for a room that the storage lacks
+		if err := m.wal.purge(ctx, id); err != nil {
+			return fmt.Errorf("the room does not exist, but the write-ahead log may still have its content: %w", err)
+		}
+	}
+	if err != nil {
 		return err
 	}
 	r, err := m.Room(ctx, id) // it may have a storage of its own

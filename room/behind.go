@@ -27,6 +27,7 @@ type rollbacks interface {
 
 // saveAllAgain counts every room in memory as changed.
 func (m *Manager) saveAllAgain() {
+	m.wal.wentBack()
 	for _, r := range m.live() {
 		r.mu.Lock()
 		if !r.closed || m.ctx.Err() == nil && !r.mayLeaveLocked() { // a stop saves its closed rooms once more

@@ -34,7 +34,7 @@ func (r *Room) carryOut(e *output.Effect) {
 // deliver passes one effect on, or holds it back for the write-ahead log. It returns the number of messages sent.
 func (r *Room) deliver(s *subscriber, e *output.Effect) int64 {
 	if last := r.log.Last(); (s.gate != nil || r.log.Safe() < last) && !s.closed && e.Close == nil && !s.gate.lets(e) {
-		r.holdBack(s, e, last)
+		r.holdBack(s, e, last, nil)
 		return 0
 	}
 	return r.pass(s, e)

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// gate holds a session's messages back until a database has committed the room's earlier changes.
+// gate holds a session's messages back until the write-ahead log has the room's earlier changes.
 type gate struct {
 	driver.Backlog[gated]
 	presence map[string]bool // the senders of the messages that have presence
@@ -17,7 +17,8 @@ type gate struct {
 
 type gated struct {
 	output.Effect
-	after int64 // the room's last change at the time
+	after int64      // the room's last change at the time
+	edit  *timedEdit // stands in place of an effect, behind the edit's ack
 }
 
 // lets reports whether a message may overtake the waiting messages. Presence may, but not its sender's earlier
@@ -37,17 +38,17 @@ func senderOf(e *output.Effect) string {
 	return string(sender)
 }
 
-// holdBack puts an effect behind a session's gate.
-func (r *Room) holdBack(s *subscriber, e *output.Effect, after int64) {
+// holdBack puts an effect behind a session's gate. edit is nil, unless e is empty.
+func (r *Room) holdBack(s *subscriber, e *output.Effect, after int64, edit *timedEdit) {
 	if s.gate == nil {
 		s.gate = &gate{presence: map[string]bool{}}
 	}
-	if e.Diff != nil || e.Frame.HasPresence() {
+	if e.Diff != nil || edit == nil && e.Frame.HasPresence() {
 		s.gate.presence[senderOf(e)] = true
 	}
 	// One message may be as large as the document, so no message counts for more than a part of the bound.
 	size := min(e.Held(), r.sending.MaxWaitingBytes/8)
-	if !s.gate.Keep(gated{*e, after}, size, r.sending.MaxWaitingBytes) || e.To != "" && !s.gate.Charge(r.config.Budget, e.Held()) {
+	if !s.gate.Keep(gated{*e, after, edit}, size, r.sending.MaxWaitingBytes) || e.To != "" && !s.gate.Charge(r.config.Budget, e.Held()) {
 		r.manager.stats.Slow.Add(1)
 		r.closeLocked(s, protocol.CloseSlowConsumer)
 	}
@@ -77,10 +78,14 @@ func (r *Room) releaseLocked() (safe int64) {
 	var sent int64
 	for _, s := range r.order {
 		for _, m := range s.takeGated() {
-			if m.after <= safe {
+			switch {
+			case s.closed:
+			case m.after > safe:
+				r.holdBack(s, &m.Effect, m.after, m.edit)
+			case m.edit != nil:
+				r.observeLocked(s, *m.edit)
+			default:
 				sent += r.pass(s, &m.Effect)
-			} else if !s.closed {
-				r.holdBack(s, &m.Effect, m.after)
 			}
 		}
 	}

@@ -91,11 +91,11 @@ func (s *localSession) Handle(m *protocol.Message, came time.Time) bool {
 	before, held := r.state.Version().Timestamp, r.weight.Total()
 	r.applyLocked(&engine.Event{Kind: engine.Received, Session: s.subscriber.Session, Message: m, Now: Clock(time.Now())})
 	if m.IsEdit() {
-		changed := r.state.Version().Timestamp != before
-		r.config.Timings.patched(time.Since(came), changed && len(r.order) > 1)
-		if changed && r.config.Spans != nil {
-			r.recordLocked(s.subscriber.Session, came)
+		edit := timedEdit{came: came, applied: r.applied}
+		if now := r.state.Version().Timestamp; now != before {
+			edit.timestamp = now
 		}
+		r.timeLocked(s.subscriber, edit)
 	}
 	r.grewLocked(s.subscriber, r.weight.Total()-held)
 	return true

@@ -6,18 +6,17 @@ import (
 	"github.com/weftsync/weft/room/span"
 )
 
-// recordLocked records the spans of an edit that has just changed the document. came is when the
-// edit was read.
-func (r *Room) recordLocked(session string, came time.Time) {
+// recordLocked records the spans of an edit that has changed the document, and has just been sent.
+func (r *Room) recordLocked(session string, e timedEdit) {
 	now := time.Now()
-	s := span.Span{Trace: span.Of(r.id, r.state.Version().Timestamp, uint64(came.UnixNano())), Room: r.id, Session: session}
+	s := span.Span{Trace: span.Of(r.id, e.timestamp, uint64(e.came.UnixNano())), Room: r.id, Session: session}
 	record := func(name span.Name, began, ended time.Time) {
 		s.Name, s.Began, s.Ended = name, began, ended
 		r.config.Spans.Record(s)
 	}
-	record(span.Edit, came, now)
-	record(span.Apply, came, r.applied)
+	record(span.Edit, e.came, now)
+	record(span.Apply, e.came, e.applied)
 	if len(r.order) > 1 {
-		record(span.Broadcast, r.applied, now)
+		record(span.Broadcast, e.applied, now)
 	}
 }

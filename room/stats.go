@@ -34,6 +34,9 @@ type Stats struct {
 	// does not work now, or is nil.
 	WALBytes, WALFailures int64
 	WALErr                error
+	// WALLag is the age of the oldest change that the log has not synced or committed. WALSlow is the longest such age
+	// if one has reached two seconds within the last ten, and otherwise zero.
+	WALLag, WALSlow time.Duration
 }
 
 // UnsavedRoom is a room whose last save failed. Without a write-ahead log, its changes are in memory only.
@@ -56,6 +59,7 @@ func (m *Manager) Stats() Stats {
 	if log := m.wal.log.Load(); log != nil {
 		status := log.Status()
 		out.WALBytes, out.WALFailures, out.WALErr = status.Bytes, status.Failures, status.Err
+		out.WALLag, out.WALSlow = status.Lag, status.Slow
 	}
 	for _, r := range m.live() {
 		out.Rooms++

@@ -1,6 +1,10 @@
 package room
 
-import "time"
+import (
+	"time"
+
+	"github.com/weftsync/weft/internal/engine/output"
+)
 
 // Observer records a duration in seconds. It is called often, sometimes with a room locked, and
 // must return immediately, as a Prometheus histogram does.
@@ -16,6 +20,8 @@ type Timings struct {
 	Broadcast Observer
 	// Save observes how long the storage took for each successful save.
 	Save Observer
+	// WALSync observes each sync or commit of the write-ahead log.
+	WALSync Observer
 }
 
 func (t *Timings) patched(took time.Duration, delivered bool) {
@@ -24,5 +30,28 @@ func (t *Timings) patched(took time.Duration, delivered bool) {
 	}
 	if delivered && t.Broadcast != nil {
 		t.Broadcast.Observe(took.Seconds())
+	}
+}
+
+// timedEdit is an edit whose ack may not have been sent yet.
+type timedEdit struct {
+	came, applied time.Time
+	timestamp     int64 // of its change; 0 if it has changed nothing
+}
+
+// timeLocked observes an edit of a session once its ack has passed the session's gate.
+func (r *Room) timeLocked(s *subscriber, e timedEdit) {
+	if s.gate == nil {
+		r.observeLocked(s, e)
+	} else {
+		r.holdBack(s, new(output.Effect), r.log.Last(), new(e))
+	}
+}
+
+func (r *Room) observeLocked(s *subscriber, e timedEdit) {
+	changed := e.timestamp != 0
+	r.config.Timings.patched(time.Since(e.came), changed && len(r.order) > 1)
+	if changed && r.config.Spans != nil {
+		r.recordLocked(s.Session, e)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -15,7 +17,7 @@ import (
 
 // WALInStorage is the [Config.WAL] that keeps the log in the storage itself: in a subfolder of a data folder or of
 // a folder archive, or in a table of a Postgres archive.
-const WALInStorage = ":storage"
+const WALInStorage = wal.InStorage
 
 // OpenWAL opens the write-ahead log, so that a program learns at its start if that fails. Otherwise the manager
 // opens the log by itself, and loads no room until it has. If the storage has a log that [Config.WAL] does not
@@ -24,17 +26,20 @@ func (m *Manager) OpenWAL(ctx context.Context) error { return m.wal.open(ctx) }
 
 // nodeLog opens and closes a manager's write-ahead log, and saves the changes that a crash has left in it.
 type nodeLog struct {
-	manager *Manager
-	opening *flow.Semaphore
-	ready   atomic.Bool
-	log     atomic.Pointer[wal.Log]          // nil without a log
-	left    atomic.Pointer[map[string]error] // the rooms that stay in a log which the storage had earlier
-	opened  chan struct{}                    // closed when log is set
+	manager  *Manager
+	opening  *flow.Semaphore
+	ready    atomic.Bool
+	log      atomic.Pointer[wal.Log]          // nil without a log
+	left     atomic.Pointer[map[string]error] // the rooms that stay in a log which the storage had earlier
+	opened   chan struct{}                    // closed when log is set
+	restored chan struct{}                    // wakes the recovery, because the log may have further pending rooms
+	unused   []wal.Home                       // the logs that the storage had earlier; guarded by opening
 }
 
 func (n *nodeLog) start(m *Manager) {
 	n.manager, n.opening, n.opened = m, flow.NewSemaphore(1), make(chan struct{})
-	if m.config.WAL == "" && wal.HomeOf(m.config.Storage).Segments == nil {
+	n.restored = make(chan struct{}, 1)
+	if home := wal.HomeOf(m.config.Storage); m.config.WAL == "" && home.Segments == nil && home.Place == "" {
 		n.ready.Store(true)
 		return
 	}
@@ -45,6 +50,9 @@ func (n *nodeLog) start(m *Manager) {
 			}
 		}
 		n.recoverAll()
+		for n.log.Load() != nil && flow.Until(m.serving, n.restored) {
+			n.recoverAll()
+		}
 	})
 }
 
@@ -75,27 +83,61 @@ func (n *nodeLog) open(ctx context.Context) error {
 	return err
 }
 
-func (n *nodeLog) openLog(ctx context.Context) (*wal.Log, error) {
+func (n *nodeLog) openLog(ctx context.Context) (log *wal.Log, err error) {
 	c := &n.manager.config
-	home, folder := wal.HomeOf(c.Storage), wal.NewFolder(c.WAL)
-	switch {
-	case c.WAL == WALInStorage && home.Segments == nil:
-		return nil, fmt.Errorf("%w: this storage cannot keep a log itself: name a folder", wal.ErrUnfit)
-	case c.WAL == WALInStorage || folder.Is(home.Segments):
-		if home.Files { // the log moves with its folder
-			home.ID, home.Location = "", ""
-		}
-	default:
-		if err := n.drain(ctx); err != nil || c.WAL == "" {
+	home := wal.HomeOf(c.Storage)
+	place, err := placeOf(c.WAL, home)
+	if err != nil {
+		return nil, err
+	}
+	home.Report(ctx, place, c.Logger)
+	n.unused = home.Unused(ctx, place)
+	if err := n.drain(ctx); err != nil {
+		return nil, err
+	}
+	if place != "" {
+		if log, err = wal.Open(ctx, n.configAt(place, home)); err != nil {
 			return nil, err
 		}
-		home.Segments = folder
 	}
-	return wal.Open(ctx, wal.Config{Home: home, Logger: c.Logger, SaveAll: n.saveAll, Hurry: func(id string) {
-		if r, ok := n.manager.Existing(id); ok {
-			r.saver.hurry()
-		}
-	}})
+	home.Record(ctx, place, c.Logger)
+	return log, nil
+}
+
+// placeOf turns a [Config.WAL] into a [wal.Home.Place].
+func placeOf(setting string, home wal.Home) (string, error) {
+	switch {
+	case setting == "":
+		return "", nil
+	case setting == WALInStorage && home.Segments == nil:
+		return "", fmt.Errorf("%w: this storage cannot keep a log itself: name a folder", wal.ErrUnfit)
+	case setting == WALInStorage || wal.NewFolder(setting).Is(home.Segments):
+		return wal.InStorage, nil
+	}
+	return filepath.Abs(setting)
+}
+
+// replayShare is the divisor of the memory limit that gives [wal.Config.Memory].
+const replayShare = 8
+
+func (n *nodeLog) configAt(place string, home wal.Home) wal.Config {
+	if place != wal.InStorage {
+		home.Segments = wal.NewFolder(place)
+	} else if home.Files { // the log moves with its folder
+		home.ID, home.Location = "", ""
+	}
+	c := &n.manager.config
+	config := wal.Config{Home: home, Logger: c.Logger, Memory: c.Budget.Limit() / replayShare, Hurry: n.hurry, SaveAll: n.saveAll, HasSaves: n.hasSaves}
+	if c.Timings.WALSync != nil {
+		config.Synced = c.Timings.WALSync.Observe
+	}
+	return config
+}
+
+func (n *nodeLog) hurry(id string) {
+	if r, ok := n.manager.Existing(id); ok {
+		r.saver.hurry()
+	}
 }
 
 // saveAll saves every loaded room, and reads it back. A room reports its own failure, and tries again.
@@ -113,11 +155,32 @@ func (n *nodeLog) saveAll(ctx context.Context) {
 		})
 	}
 	saves.Wait()
+	flow.Wake(n.restored)
 }
 
-// drain empties the storage's own log, which is not in use. The caller holds n.opening.
+// hasSaves reports whether the storage is known to have some saves.
+func (n *nodeLog) hasSaves(ctx context.Context, saves []wal.Save) bool {
+	archive, ok := n.manager.config.Storage.(Archive)
+	if !ok || len(saves) == 0 {
+		return len(saves) == 0
+	}
+	var ids []string
+	for _, save := range saves {
+		ids = append(ids, save.Room)
+	}
+	stored, err := archive.Describe(ctx, ids)
+	return err == nil && !slices.ContainsFunc(saves, func(save wal.Save) bool { return stored[save.Room].Timestamp < save.Timestamp })
+}
+
+// wentBack follows a rollback of the storage, which may have brought an earlier log back.
+func (n *nodeLog) wentBack() {
+	n.log.Load().WentBack()
+	flow.Wake(n.restored)
+}
+
+// drain empties the logs that are not in use. The caller holds n.opening.
 func (n *nodeLog) drain(ctx context.Context) error {
-	left, err := wal.Drain(ctx, wal.HomeOf(n.manager.config.Storage), wal.Storage{Load: n.loadStored, Save: n.saveReplayed}, n.manager.config.Logger)
+	left, err := wal.Drain(ctx, n.unused, wal.Storage{Load: n.loadStored, Save: n.saveReplayed}, n.manager.config.Logger)
 	if err == nil {
 		n.left.Store(&left)
 	}
@@ -149,6 +212,7 @@ func (n *nodeLog) admit(ctx context.Context, id string) error {
 func (n *nodeLog) recoverAll() {
 	m, log := n.manager, n.log.Load()
 	for retry := saveAgain; ; {
+		unadopted := log.Adopt(m.serving)
 		var rooms errgroup.Group
 		rooms.SetLimit(m.config.SavesAtOnce)
 		for _, id := range log.Pending() {
@@ -161,7 +225,7 @@ func (n *nodeLog) recoverAll() {
 				return err
 			})
 		}
-		if rooms.Wait() == nil || !retry.Wait(m.serving) {
+		if errors.Join(rooms.Wait(), unadopted) == nil || !retry.Wait(m.serving) {
 			return
 		}
 	}
@@ -213,8 +277,14 @@ func (n *nodeLog) saveTail(ctx context.Context, id string) error {
 	if err != nil || !replayed.Changed {
 		return err
 	}
-	saved := w.Checkpoint(replayed.Snapshot, w.Position())
-	if err = n.saveReplayed(ctx, id, replayed); err == nil {
+	return n.checkpoint(ctx, id, w, replayed)
+}
+
+// checkpoint saves a replayed room that is not live, and tells the log.
+func (n *nodeLog) checkpoint(ctx context.Context, id string, w *wal.Writer, r wal.Replayed) error {
+	saved := w.Checkpoint(r.Snapshot, w.Position())
+	err := n.saveReplayed(ctx, id, r)
+	if err == nil {
 		saved()
 	}
 	return err
@@ -228,7 +298,18 @@ func (n *nodeLog) load(ctx context.Context, c *Config, id string, stored *Snapsh
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.StorageTimeout)
 	defer cancel()
-	return log.Load(ctx, id, stored, wal.HomeOf(c.Storage).Files)
+	release, err := log.Reserve(ctx, id)
+	if err != nil {
+		return nil, wal.Replayed{}, err
+	}
+	if release != nil {
+		defer release()
+	}
+	w, r, err := log.Load(ctx, id, stored, wal.HomeOf(c.Storage).Files)
+	if _, keepsChanges := c.Storage.(Archive); err == nil && r.Changed && keepsChanges && release != nil {
+		r.Changed = n.checkpoint(ctx, id, w, r) != nil // the live room repeats a failed save, and reports it
+	}
+	return w, r, err
 }
 
 func (n *nodeLog) loadStored(ctx context.Context, id string) (*Snapshot, error) {
@@ -270,8 +351,10 @@ func (n *nodeLog) purge(ctx context.Context, id string) error {
 		return err
 	}
 	defer n.opening.Release()
-	if drained := n.left.Load() != nil; drained {
-		return wal.Purge(ctx, wal.HomeOf(n.manager.config.Storage).Segments, id)
+	for _, home := range n.unused {
+		if err := wal.Purge(ctx, home.Segments, id); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -41,10 +41,10 @@ func (d *database) afterKill() *database {
 }
 
 type table struct {
-	away, failedOver atomic.Bool
-	commits          atomic.Int64
-	lock             sync.Mutex
-	rows             map[int64]string
+	away, failedOver, restarted atomic.Bool
+	commits                     atomic.Int64
+	lock                        sync.Mutex
+	rows                        map[int64]string
 }
 
 func (t *table) use(do func()) error {
@@ -75,12 +75,16 @@ func (t *table) Read(_ context.Context, n int64) (data []byte, err error) {
 
 func (t *table) Append(_ context.Context, n, offset int64, data []byte) error {
 	if t.failedOver.Swap(false) {
-		return errors.Join(wal.ErrMayHaveLost, t.use(func() { t.rows[n] = strings.Repeat("\x00", int(offset)) + string(data) }))
+		return errors.Join(wal.ErrLost, t.use(func() { t.rows[n] = strings.Repeat("\x00", int(offset)) + string(data) }))
 	}
 	if len(data) > 1<<20 {
 		return errors.New("the statement has timed out")
 	}
-	return t.use(func() { t.rows[n] = t.rows[n][:offset] + string(data); t.commits.Add(1) })
+	err := t.use(func() { t.rows[n] = t.rows[n][:offset] + string(data); t.commits.Add(1) })
+	if err == nil && t.restarted.Swap(false) {
+		return wal.ErrRestarted
+	}
+	return err
 }
 
 func (t *table) Replace(_ context.Context, n int64, data []byte) error {
@@ -310,5 +314,54 @@ func TestRoomsAreSavedBeforeTheFirstAckAfterAFailover(t *testing.T) {
 		receive(ada, put)
 		pass(time.Second)
 		wantSent(t, adas, ack("2"))
+	})
+}
+
+func TestRestartOfTheDatabaseSavesNoRoomAndShowsInTheTimings(t *testing.T) {
+	db := newDatabase()
+	var acks observed
+	managed(t, Config{Storage: db, WAL: WALInStorage, Timings: Timings{Ack: &acks}}, func(t *testing.T, m *Manager) {
+		ada, adas := connect(t, m, "r", "ada", ReadWrite)
+		adas.take()
+		db.away.Store(true)
+		db.restarted.Store(true)
+		receive(ada, put)
+		pass(3 * time.Second)
+		if s := m.Stats(); s.WALLag != 3*time.Second || s.WALSlow == 0 {
+			t.Errorf("the lag is %v, and the log is slow by %v", s.WALLag, s.WALSlow)
+		}
+		db.away.Store(false)
+		pass(250 * time.Millisecond)
+		wantSent(t, adas, ack("1"))
+		if len(acks) != 1 || acks[0] < 3 || db.attempts() != 0 {
+			t.Errorf("the acks took %v s, with %d saves", acks, db.attempts())
+		}
+		if pass(time.Minute); m.Stats().WALSlow != 0 {
+			t.Error("the log still counts as slow")
+		}
+	})
+}
+
+func TestLogOfARestoredDatabaseIsReplayed(t *testing.T) {
+	dump, db := crashed(t), newDatabase()
+	managed(t, Config{Storage: db, WAL: WALInStorage}, func(t *testing.T, m *Manager) {
+		ada, _ := connect(t, m, "r", "ada", ReadWrite)
+		_ = db.use(func() { db.rows[1] = dump.rows[slices.Max(slices.Collect(maps.Keys(dump.rows)))] })
+		db.failedOver.Store(true)
+		receive(ada, put)
+		pass(10 * time.Second)
+		if db.saved("4") != 1 || db.saved("r") != 1 || db.has("secret") {
+			t.Errorf("the rooms are at %d and %d, and the log has %v", db.saved("4"), db.saved("r"), db.rows)
+		}
+	})
+}
+
+func TestErasureOfAMissingRoomFindsWhatIsKeptAside(t *testing.T) {
+	db := crashed(t)
+	db.rows = map[int64]string{-1: db.rows[slices.Max(slices.Collect(maps.Keys(db.rows)))]}
+	managed(t, Config{Storage: db, WAL: WALInStorage}, func(t *testing.T, m *Manager) {
+		if err := m.Erase(t.Context(), "4", time.Hour, Guard{}); !errors.Is(err, ErrNoRoom) || db.has("secret 4") || !db.has("secret 5") {
+			t.Errorf("an erasure gave %v, and left %v", err, db.rows)
+		}
 	})
 }

@@ -90,6 +90,7 @@ type File struct {
 	lock     *os.File
 	disk     disk
 	spare    spare
+	home     wal.Home // as the previous process left it
 
 	notes []string // see Notes
 
@@ -171,6 +172,7 @@ func (f *File) open() (err error) {
 		return fmt.Errorf("%s cannot be read: %w", f.lock.Name(), err)
 	}
 	f.takeOn(previous)
+	f.home = readHome(f.dir, previous)
 	if err := removeLeftovers(f.dir); err != nil {
 		return fmt.Errorf("the data folder %q cannot be cleaned of temporary files: %w", f.dir, err)
 	}

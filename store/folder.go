@@ -45,7 +45,8 @@ func OpenFolder(dir string) (*Folder, error) {
 }
 
 // OpenRoomFile opens a view of one room's file, which takes no lock. The room has the id that
-// [OpenFolder] would give it, and the name's ".json" may be in any case.
+// [OpenFolder] would give it, and the name's ".json" may be in any case. The file need not exist yet if
+// the folder's write-ahead log has the room.
 func OpenRoomFile(path string) (*Folder, error) {
 	dir, name := filepath.Split(path)
 	ext := filepath.Ext(name)
@@ -56,13 +57,16 @@ func OpenRoomFile(path string) (*Folder, error) {
 	if !ok || id == "" {
 		return nil, fmt.Errorf("the file %q does not name a room: a room's file is called ID%s", path, extension)
 	}
-	target, err := filepath.EvalSymlinks(path)
-	if err != nil {
-		return nil, fmt.Errorf("the file %q cannot be read: %w", path, err)
-	}
-	log, err := wal.Read(context.Background(), logIn(dir))
+	log, err := readLog(filepath.Clean(dir))
 	if err != nil {
 		return nil, err
+	}
+	target, err := filepath.EvalSymlinks(path)
+	if errors.Is(err, fs.ErrNotExist) && isOnlyLogged(log, id) {
+		return &Folder{log: log, logged: []string{id}}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the file %q cannot be read: %w", path, err)
 	}
 	return &Folder{log: log, dir: filepath.Dir(target), files: map[string]string{id: filepath.Base(target)}}, nil
 }
@@ -90,7 +94,7 @@ func (f *Folder) open() error {
 	if err != nil {
 		return err
 	}
-	if f.log, err = wal.Read(context.Background(), logIn(f.dir)); err != nil {
+	if f.log, err = readLog(f.dir); err != nil {
 		return err
 	}
 	f.logged, f.unsettled = f.log.Rooms(), u.Open && !f.log.Whole
@@ -102,7 +106,7 @@ func (f *Folder) open() error {
 		return err
 	}
 	f.logged = slices.DeleteFunc(f.logged, func(id string) bool { // its file was removed
-		return f.files[id] == "" && !f.log.Replay(id, nil, true).Changed
+		return f.files[id] == "" && !isOnlyLogged(f.log, id)
 	})
 	f.unnamed, err = unnamedFiles(f.dir)
 	return err
@@ -182,7 +186,7 @@ func (f *Folder) load(ctx context.Context, id string, parse func([]byte) (*room.
 	case slices.Contains(f.unnamed, fileName(id)):
 		name = fileName(id)
 	case slices.Contains(f.logged, id):
-		return f.log.Replay(id, nil, true).Snapshot, nil
+		return f.replay(ctx, id, nil)
 	default:
 		return nil, nil
 	}
@@ -195,7 +199,18 @@ func (f *Folder) load(ctx context.Context, id string, parse func([]byte) (*room.
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return f.log.Replay(id, s.Forget(f.resume), true).Snapshot, nil
+	return f.replay(ctx, id, s.Forget(f.resume))
+}
+
+func (f *Folder) replay(ctx context.Context, id string, stored *room.Snapshot) (*room.Snapshot, error) {
+	r, err := f.log.Replay(ctx, id, stored, true)
+	return r.Snapshot, err
+}
+
+// isOnlyLogged reports whether a log has a room from its beginning, so that the room needs no file.
+func isOnlyLogged(log *wal.Tails, id string) bool {
+	r, err := log.Replay(context.Background(), id, nil, true)
+	return err == nil && r.Changed
 }
 
 // Close unlocks the folder.

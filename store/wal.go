@@ -1,17 +1,51 @@
 package store
 
 import (
+	"context"
 	"net/url"
+	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/weftsync/weft/internal/wal"
 )
 
 type housed = wal.Housed
 
+// readHome finds out where a folder's write-ahead log is. last is the content of its lock file.
+func readHome(dir string, last usage) wal.Home {
+	// Without the path or the place, only the log in the folder itself is found.
+	absolute, _ := filepath.Abs(dir)
+	place, _ := read(context.Background(), filepath.Join(dir, wal.PlaceName))
+	return wal.Home{
+		Segments: logIn(dir), ID: url.PathEscape(absolute), Location: absolute, Files: true,
+		Place: string(place), Unsettled: last.Open,
+	}
+}
+
 // walHome tells a [room.Manager] where its write-ahead log may be.
 func (f *File) walHome(string) wal.Home {
-	return wal.Home{Segments: logIn(f.dir), ID: url.PathEscape(f.absolute), Location: f.absolute, Files: true}
+	home := f.home
+	home.Segments = logIn(f.dir) // a log that is opened takes its Segments for itself
+	home.SetPlace = f.setPlace
+	return home
+}
+
+func (f *File) setPlace(ctx context.Context, place string) error {
+	path := filepath.Join(f.dir, wal.PlaceName)
+	if place == "" {
+		return os.RemoveAll(path)
+	}
+	if err := f.disk.replace(ctx, path, strings.NewReader(place)); err != nil {
+		return err
+	}
+	return f.syncFolder()
 }
 
 func logIn(dir string) wal.Segments { return wal.NewFolder(filepath.Join(dir, wal.FolderName)) }
+
+// readLog reads the write-ahead log of a folder's last node.
+func readLog(dir string) (*wal.Tails, error) {
+	ctx := context.Background()
+	return wal.Read(ctx, readHome(dir, usage{}).Last(ctx))
+}

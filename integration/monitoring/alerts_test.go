@@ -85,6 +85,8 @@ var (
 		`weft_cluster_stopped_partitions{pod="a"}`:                  "0x200",
 		`weft_archive_lag_seconds{pod="a"}`:                         "9x200",
 		`weft_history_mismatches_total{pod="a"}`:                    "1x200",
+		`weft_wal_lag_seconds{pod="a"}`:                             "0.14x200",
+		`weft_wal_failures_total{pod="a"}`:                          "0x177 20x22", // one restart of the database
 		`weft_rooms_unsaved{pod="a"}`:                               "0x200",
 		`weft_checkpoint_age_seconds{pod="a"}`:                      "900x200",
 		`weft_ack_seconds_bucket{pod="a", path="local", le="0.5"}`:  "0+600x200",
@@ -110,6 +112,8 @@ var (
 		"WeftRedisFull":         {map[string]string{`weft_cluster_redis_full{pod="a"}`: "0x169 1x30"}, byAll},
 		"WeftPartitionsUnowned": {map[string]string{`weft_cluster_owned_partitions{pod="b"}`: "71x169 70x30"}, byAll},
 		"WeftPartitionsStopped": {map[string]string{`weft_cluster_stopped_partitions{pod="a"}`: "0x169 1x30"}, byAll},
+		"WeftWALSlow":           {map[string]string{`weft_wal_lag_seconds{pod="a"}`: "0x169 2x30"}, byPod},
+		"WeftWALFailing":        {map[string]string{`weft_wal_failures_total{pod="a"}`: "0x169 0+30x30"}, byPod},
 		"WeftRoomsUnsaved":      {map[string]string{`weft_rooms_unsaved{pod="a"}`: "0x169 2x30"}, byPod},
 		"WeftCheckpointsLate":   {map[string]string{`weft_checkpoint_age_seconds{pod="a"}`: "0+60x200"}, byPod},
 		"WeftArchiveBehind":     {map[string]string{`weft_archive_lag_seconds{pod="a"}`: "9x169 60+60x30"}, byPod},

@@ -233,4 +233,5 @@ func TestDashboardAndFaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	fires("WeftRoomsUnsaved")
+	fires("WeftWALFailing")
 }

@@ -18,19 +18,13 @@ import (
 // TempSuffix ends the name of a file that [Replace] has not finished.
 const TempSuffix = ".tmp"
 
-const (
-	mode = 0o600
-	// mostQuick is the longest text for writeQuickly.
-	mostQuick = 16 << 10
-)
+const mode = 0o600
 
 // File is an append-only file. Sync may be called at any time; the caller serializes the other methods.
 type File struct {
 	file     atomic.Pointer[os.File]
 	size     int64
-	local    bool
 	unsynced atomic.Bool
-	syncing  atomic.Bool // a disk that stalls keeps this set, and appends then go through the scheduler
 }
 
 // Create creates an empty file, which must not exist. The name survives a power cut only after [SyncFolder].
@@ -39,7 +33,7 @@ func Create(path string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &File{local: isLocal(file)}
+	f := new(File)
 	f.file.Store(file)
 	return f, nil
 }
@@ -50,11 +44,9 @@ func (f *File) Size() int64 { return f.size }
 // Append adds text, which then survives the end of the process. After an error the file is as it was.
 func (f *File) Append(text []byte) error {
 	file := f.file.Load()
-	if quick := f.local && len(text) <= mostQuick && !f.syncing.Load(); !quick || !writeQuickly(file, text, f.size) {
-		if _, err := file.WriteAt(text, f.size); err != nil {
-			_ = file.Truncate(f.size) // if this fails too, the next Append overwrites the rest
-			return err
-		}
+	if _, err := file.WriteAt(text, f.size); err != nil {
+		_ = file.Truncate(f.size) // if this fails too, the next Append overwrites the rest
+		return err
 	}
 	f.size += int64(len(text))
 	f.unsynced.Store(true)
@@ -66,8 +58,6 @@ func (f *File) Sync() error {
 	if !f.unsynced.Swap(false) {
 		return nil
 	}
-	f.syncing.Store(true)
-	defer f.syncing.Store(false)
 	err := unlessUnsupported(f.file.Load().Sync())
 	if err == nil || errors.Is(err, os.ErrClosed) { // Close has synced the file
 		return nil

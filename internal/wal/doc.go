@@ -5,18 +5,25 @@
 // After a crash, the tail is replayed onto the stored room.
 //
 // A room skips timestamps after every crash, even if the log looks whole. So a log that has silently lost its end
-// never causes a timestamp to be issued twice. Wholeness only decides whether resyncs may bypass roles.
+// never causes a timestamp to be issued twice.
 //
-//	home.go    where a storage keeps its log
-//	folder.go  segments as files
-//	lock.go    one process at a time in a folder
-//	record.go  the bytes of a record, and how damage is found
-//	entry.go   the record of one event in a room
-//	tails.go   reading a log
-//	replay.go  whether a tail belongs to a stored room, and its replay
-//	open.go    opening and closing a log, and the marker of its wholeness
-//	log.go     appends and syncs
-//	writer.go  the appends of one room
-//	trim.go    the removal of records that are saved or erased
-//	drain.go   emptying a log that will not be used again
+//	home.go      where a storage can keep a log
+//	place.go     finding the log of a storage's last node
+//	folder.go    segments as files
+//	lock.go      one process at a time in a folder
+//	record.go    the bytes of a record, and how damage is found
+//	entry.go     the record of one event in a room
+//	tails.go     reading a log
+//	cache.go     the records that are in memory for a replay
+//	replay.go    whether a tail belongs to a stored room, and its replay
+//	aside.go     keeping what cannot be replayed
+//	marker.go    the marker of a log's wholeness
+//	open.go      opening and closing a log
+//	writer.go    the appends of one room
+//	log.go       the queue of records
+//	disk.go      writes and syncs in a folder
+//	database.go  commits, and a database that goes back in time
+//	status.go    how slow a log is
+//	trim.go      the removal of records that are saved or erased
+//	drain.go     emptying a log that will not be used again
 package wal

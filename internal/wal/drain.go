@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -17,13 +18,28 @@ type Storage struct {
 	Save func(ctx context.Context, room string, r Replayed) error
 }
 
-const drainsAtOnce = 4
+const (
+	drainsAtOnce = 4
+	drainMemory  = 16 << 20 // see [Config.Memory]
+)
 
-// Drain saves the tails in a storage's own log and empties that log, for a process that goes on without it. The
+// Drain saves the tails in the logs of [Home.Unused] and empties them, for a process that goes on without them. The
 // caller holds the storage's lock or lease. A room that fails stays in the log, and has its error in left.
-func Drain(ctx context.Context, h Home, to Storage, log *slog.Logger) (left map[string]error, err error) {
-	t, err := Read(ctx, h.Segments)
-	if err != nil || t.marker == "" && len(t.segments) == 0 {
+func Drain(ctx context.Context, unused []Home, to Storage, log *slog.Logger) (left map[string]error, err error) {
+	left = map[string]error{}
+	for _, h := range unused {
+		failed, err := drain(ctx, h, to, log)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(left, failed)
+	}
+	return left, nil
+}
+
+func drain(ctx context.Context, h Home, to Storage, log *slog.Logger) (left map[string]error, err error) {
+	t, err := readWithin(ctx, h.Segments, drainMemory)
+	if err != nil || t.isEmpty() {
 		return nil, err
 	}
 	t.mend(ctx, h.Segments, log)
@@ -48,8 +64,9 @@ func Drain(ctx context.Context, h Home, to Storage, log *slog.Logger) (left map[
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil && lost != nil {
-				err = t.rooms[room].setAside(ctx, h.Segments, log, lost)
+				err = t.setAside(ctx, t.of(room), log, lost)
 			}
+			t.remove(room)
 			if err != nil && ctx.Err() == nil {
 				log.Error("a room's changes cannot be saved, and stay in the write-ahead log", "room", room, "error", err)
 				left[room] = fmt.Errorf("save the changes of room %q from the write-ahead log: %w", room, err)
@@ -65,26 +82,20 @@ func Drain(ctx context.Context, h Home, to Storage, log *slog.Logger) (left map[
 }
 
 func (t *Tails) save(ctx context.Context, room string, files bool, to Storage) (lost, err error) {
+	release, err := t.reserve(ctx, room)
+	if err != nil {
+		return nil, err
+	}
+	if release != nil {
+		defer release()
+	}
 	stored, err := to.Load(ctx, room)
 	if err != nil {
 		return nil, err
 	}
-	r := t.Replay(room, stored, files)
+	r, err := t.Replay(ctx, room, stored, files)
 	if r.Changed {
 		err = to.Save(ctx, room, r)
 	}
 	return r.Lost, err
-}
-
-// KeepWhole is for a command that is about to drain a log. No client hears of a command's changes, so a log that is
-// whole now is whole afterwards, which restore records.
-func KeepWhole(ctx context.Context, s Segments) (restore func(context.Context) error) {
-	t, err := Read(ctx, s)
-	whole := err == nil && t.Whole // Drain reports the error
-	return func(ctx context.Context) error {
-		if !whole {
-			return nil
-		}
-		return s.Replace(ctx, marker, []byte(markerText(markedClosed, s)))
-	}
 }

@@ -119,6 +119,9 @@ func readRegular(path string) ([]byte, error) {
 
 // Append implements [Segments].
 func (f *Folder) Append(_ context.Context, segment, _ int64, data []byte) error {
+	if err := f.lock.checkAfterPause(); err != nil {
+		return err
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.open[segment] == nil {

@@ -10,9 +10,11 @@ var ErrUnfit = errors.New("the write-ahead log cannot be used")
 
 // Errors of a database's [Segments].
 var (
-	// ErrMayHaveLost comes from an Append that has succeeded: the database has restarted or failed over, and may lack
-	// earlier records and checkpoints.
-	ErrMayHaveLost = errors.New("the database has restarted or failed over, or was damaged")
+	// ErrLost comes from an Append that has succeeded: the database lacks earlier records, and perhaps saves.
+	ErrLost = errors.New("the database has lost commits, as in a failover or a restore, or was damaged")
+	// ErrRestarted comes from an Append that has succeeded: the database has all earlier records, but may lack the
+	// saves since the last of them.
+	ErrRestarted = errors.New("the database has restarted or failed over")
 	// ErrUnreadable means damage that only the holder of the lease can remove.
 	ErrUnreadable = errors.New("the table of the write-ahead log has a damaged page")
 )
@@ -44,10 +46,15 @@ type Home struct {
 	Segments Segments
 	// ID, which has no space, and Location name a storage whose lease or lock the caller holds. Both may be empty.
 	ID, Location string
-	// Fenced means that the caller has taken the lease from a node that may still run.
-	Fenced bool
 	// Files means that people may replace the stored rooms, which therefore get checksums.
 	Files bool
+
+	// Place is where the storage's last node kept its log: [InStorage], an absolute path, or "" if it had none or did
+	// not say. Unsettled means that this node has not stopped cleanly.
+	Place     string
+	Unsettled bool
+	// SetPlace records the Place for the next process. It is nil if the storage cannot.
+	SetPlace func(ctx context.Context, place string) error
 }
 
 // Housed lets Weft's own packages reach the [Home] of a storage or an archive's backend, which embeds it, without

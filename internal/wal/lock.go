@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/internal/logfile"
 	"github.com/weftsync/weft/internal/osfile"
 )
 
@@ -38,7 +39,7 @@ func isForeign(owner []byte, id string) bool {
 }
 
 func errInUse(dir string) error {
-	return fmt.Errorf("%w: another process uses the folder %q: give each server its own folder", ErrUnfit, dir)
+	return fmt.Errorf("%w: another process uses the folder %q: give each server its own folder, also a server on a copy of the rooms", ErrUnfit, dir)
 }
 
 func errForeign(dir string) error {
@@ -53,7 +54,8 @@ func takeLock(dir string, h Home) (l *lock, foreign bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	seized := h.ID != "" && (string(owner) == ownerText(h) || h.Fenced && strings.HasPrefix(string(owner), h.ID+" ")) && isLocked(path)
+	// A copy of an archive has the id of its original, so the location must match too.
+	seized := h.ID != "" && string(owner) == ownerText(h) && isLocked(path)
 	if seized {
 		if err := os.Remove(path); err != nil {
 			return nil, false, err
@@ -77,7 +79,10 @@ func (l *lock) sign(h Home) error {
 	if owner, err := readRegular(l.file.Name()); err != nil || string(owner) == ownerText(h) {
 		return err
 	}
-	return os.WriteFile(l.file.Name(), []byte(ownerText(h)), 0o600)
+	if err := os.WriteFile(l.file.Name(), []byte(ownerText(h)), 0o600); err != nil {
+		return err
+	}
+	return logfile.SyncFile(l.file.Name()) // after a power cut, the log must still be recognized
 }
 
 func isLocked(path string) bool {

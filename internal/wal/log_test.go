@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/weftsync/weft/internal/poll"
 )
 
 func pass(d time.Duration) {
@@ -54,8 +56,8 @@ func TestWholeness(t *testing.T) {
 			n.room("a").add(2)
 			c.end(n)
 			n.start().room("a").want(2, nil)
-			if n.Whole() != c.whole || strings.Contains(n.said.String(), "power cut") == c.whole {
-				t.Errorf("whole: %v; said: %s", n.Whole(), n.said)
+			if n.tails.Whole != c.whole || strings.Contains(n.said.String(), "power cut") == c.whole {
+				t.Errorf("whole: %v; said: %s", n.tails.Whole, n.said)
 			}
 		})
 	}
@@ -80,8 +82,8 @@ func TestFailingDisk(t *testing.T) {
 				notes = 3
 			}
 			n.kill()
-			if n.start().room("a").want(notes, nil); n.Whole() != recovers {
-				t.Errorf("whole: %v", n.Whole())
+			if n.start().room("a").want(notes, nil); n.tails.Whole != recovers {
+				t.Errorf("whole: %v", n.tails.Whole)
 			}
 		})
 	}
@@ -129,8 +131,9 @@ func TestOneProcessUsesAFolder(t *testing.T) {
 		if err := Rehearse(t.Context(), NewFolder(old.dir), "other"); !errors.Is(err, ErrUnfit) {
 			t.Fatalf("got %v", err)
 		}
-		next.home = Home{ID: "id", Location: "s3://alias", Fenced: true} // it has fenced the old node, which was frozen
+		next.home = old.home // it has fenced the old node, which was frozen
 		next.start().room("a").want(1, nil).add(2)
+		old.impatient = true
 		a.add(1)
 		if pass(time.Minute); a.Safe() >= a.Last() {
 			t.Error("the fenced node may acknowledge an edit")
@@ -145,5 +148,45 @@ func TestOneProcessUsesAFolder(t *testing.T) {
 		}
 		next.home = old.home
 		next.start().room("a").want(3, nil)
+	})
+}
+
+func TestStalledDiskHoldsOnlyAcksAndIsReported(t *testing.T) {
+	n := newNode(t).start()
+	n.impatient = true
+	a := n.room("a")
+	n.folder.mu.Lock() // no write returns
+	a.add(3)
+	if a.Safe() >= a.Last() || n.Status().Lag == 0 {
+		t.Errorf("an edit that is not written may be acknowledged, or the status is %+v", n.Status())
+	}
+	n.mu.Lock()
+	n.batches[0].began = time.Now().Add(-time.Minute)
+	n.mu.Unlock()
+	poll.Until(t, "the warning", func() bool { return strings.Contains(n.said.String(), "is slow") })
+	if s := n.Status(); s.Slow < time.Minute || s.Err == nil {
+		t.Errorf("the status is %+v", s)
+	}
+	n.folder.mu.Unlock()
+	must(t, a.Sync(t.Context(), a.Last()))
+	must(t, n.Status().Err)
+	n.kill()
+	n.start().room("a").want(3, nil)
+}
+
+func TestNodeGoesOnWhenTheProcessThatTookItsFolderHasGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.home = Home{ID: "id", Location: "file:///archive"}
+		n.impatient = true
+		a := n.start().room("a").add(1)
+		other := *n
+		other.start()
+		pass(5 * time.Second)
+		a.add(1)
+		other.kill()
+		if err := a.Sync(t.Context(), a.Last()); !errors.Is(err, ErrMissed) || a.Safe() < a.Last() {
+			t.Errorf("got %v", err)
+		}
 	})
 }

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"os"
@@ -28,12 +29,14 @@ func must(t testing.TB, err error) {
 // node is a log in a folder, with rooms whose files are texts.
 type node struct {
 	*Log
-	t       *testing.T
-	dir     string
-	home    Home
-	files   map[string]string
-	said    *program.Log
-	hurried chan string
+	t         *testing.T
+	dir       string
+	home      Home
+	memory    int64
+	files     map[string]string
+	said      *program.Log
+	hurried   chan string
+	impatient bool // an edit does not wait for its ack
 }
 
 func newNode(t *testing.T) *node {
@@ -42,7 +45,7 @@ func newNode(t *testing.T) *node {
 
 func (n *node) tryStart(segmentBytes int64) (err error) {
 	n.said, n.home.Segments = new(program.Log), NewFolder(n.dir)
-	n.Log, err = Open(n.t.Context(), Config{Home: n.home, Logger: slog.New(slog.NewTextHandler(n.said, nil)), segmentBytes: segmentBytes, Hurry: func(room string) {
+	n.Log, err = Open(n.t.Context(), Config{Home: n.home, Logger: slog.New(slog.NewTextHandler(n.said, nil)), segmentBytes: segmentBytes, Memory: n.memory, Hurry: func(room string) {
 		select {
 		case n.hurried <- room:
 		default:
@@ -65,6 +68,7 @@ func (l *Log) kill() {
 	l.closing.Do(func() {
 		l.stop()
 		l.tasks.Wait()
+		_ = l.flush(context.Background()) // on a busy machine, an append may not have waited for its write
 		l.folder.close()
 	})
 }
@@ -121,6 +125,9 @@ func (r *liveRoom) apply(e engine.Event) {
 	e.Session, e.Now = "session", someTime
 	if r.state.Apply(e); r.state.Version() != before {
 		r.Append(engine.DocumentOf(r.state), r.state.Changes())
+		if !r.node.impatient {
+			must(r.node.t, r.AwaitSafe(r.node.t.Context(), r.Last()))
+		}
 	}
 }
 

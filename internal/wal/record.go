@@ -68,11 +68,13 @@ type flaw struct {
 	torn   bool // it is only the unfinished last record; anything else is damage
 }
 
-// scan returns the intact records of a segment, including those that follow damage. found is nil if that is all.
-func scan(data []byte) (records []record, found *flaw) {
+// scan visits the intact records of a segment, including those that follow damage. found is nil if that is all.
+func scan(data []byte, visit func(record)) (found *flaw) {
 	for at := 0; at < len(data); {
 		if r, ok := parseRecord(data[at:]); ok {
-			if records, at = append(records, r), at+len(r.raw); found != nil {
+			visit(r)
+			at += len(r.raw)
+			if found != nil {
 				found.torn = false
 			}
 			continue
@@ -88,15 +90,15 @@ func scan(data []byte) (records []record, found *flaw) {
 		}
 		at += 1 + next
 	}
-	return records, found
+	return found
 }
 
-// join returns the bytes of the records that keep selects, or of all records if keep is nil.
-func join(records []record, keep func(record) bool) (data []byte) {
-	for _, r := range records {
+// intact returns the intact records of a segment that keep selects, or all of them if keep is nil.
+func intact(data []byte, keep func(record) bool) (kept []byte) {
+	scan(data, func(r record) {
 		if keep == nil || keep(r) {
-			data = append(data, r.raw...)
+			kept = append(kept, r.raw...)
 		}
-	}
-	return data
+	})
+	return kept
 }

@@ -1,7 +1,9 @@
 package wal
 
 import (
+	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -14,7 +16,7 @@ import (
 type Replayed struct {
 	Snapshot *document.Snapshot // the stored room itself, which may be nil, unless Changed is set
 	Changed  bool
-	Changes  []document.Change // for the history
+	Changes  []document.Change // the latest; without their content if the storage keeps files, and so no history
 	// Lost says why some changes of the tail are not in Snapshot, or is nil.
 	Lost error
 }
@@ -22,34 +24,44 @@ type Replayed struct {
 var (
 	errOtherRoom = errors.New("the stored room is not the state that the log continues, as after a backup was put back")
 	errHole      = errors.New("the log lacks an earlier change of the room")
+	errBadChange = errors.New("a change in the log cannot be applied")
 )
 
 // Replay applies a room's tail, if it has any, to the stored room. files is [Home.Files].
-func (t *Tails) Replay(room string, stored *document.Snapshot, files bool) Replayed {
-	return t.rooms[room].replay(stored, files, t.Whole)
-}
-
-func (t tail) replay(stored *document.Snapshot, files, whole bool) Replayed {
-	out, base := Replayed{Snapshot: stored}, cmp.Or(stored, new(document.Snapshot))
-	entries := t.entries()
-	if len(entries) == 0 {
-		return out
+// It fails only if the tail is not in memory, and cannot be read.
+func (t *Tails) Replay(ctx context.Context, room string, stored *document.Snapshot, files bool) (Replayed, error) {
+	out := Replayed{Snapshot: stored}
+	tail := t.of(room)
+	if tail == nil {
+		return out, nil
 	}
-	end, known, found := entries[len(entries)-1].after, t.states(), fingerprintOf(base, files)
+	base := cmp.Or(stored, new(document.Snapshot))
+	found := fingerprintOf(base, files)
+	saved, known := tail.startFor(found)
+	end := tail.end
 	switch {
-	case base.Erased() > end:
-		return out
-	case files && !continues(known, found, whole):
+	case tail.lastEntry <= saved, base.Erased() > end:
+		return out, nil
+	case files && !continues(known, found, t.Whole):
 		out.Lost = errOtherRoom
-		return out
+		return out, nil
 	}
-	d := out.apply(base, entries)
-	if !out.Changed {
+	run, err := t.apply(ctx, tail, base, saved, files)
+	if err != nil {
+		return out, err
+	}
+	if len(run.bad) > 0 {
+		out.Lost = errBadChange
+	}
+	if !run.changed {
 		if !base.Follows(end) {
 			out.Lost = cmp.Or(out.Lost, errOtherRoom)
 		}
-		return out
+		return out, nil
 	}
+	d := run.document
+	out.Changed = true
+	out.Changes = run.changes
 	if d.Timestamp() != end {
 		out.Lost = cmp.Or(out.Lost, errHole)
 	}
@@ -63,30 +75,29 @@ func (t tail) replay(stored *document.Snapshot, files, whole bool) Replayed {
 		resume = max(resume, gap.Before)
 	}
 	out.Snapshot = d.Snapshot().Resume(resume)
-	return out
+	return out, nil
 }
 
-// entries leaves out an invalid entry, which then counts as a hole.
-func (t tail) entries() (list []entry) {
-	for _, r := range t {
-		if r.kind != kindEntry {
+// startFor returns the sequence number after which the replay onto a stored room begins, and the states that the room
+// may have from there on. That is the last checkpoint, unless the room is one of the earlier states.
+func (t *tail) startFor(stored fingerprint) (saved int64, known []fingerprint) {
+	from := t.latest
+	saved = t.saved
+	for i, state := range slices.Backward(t.states) {
+		loaded := i > t.latest && state.upto == 0 // an earlier replay has noted the state, but not its place in the log
+		if state.fingerprint != stored || loaded {
 			continue
 		}
-		if e, err := parseEntry(r.body); err == nil {
-			list = append(list, e)
+		if i < from {
+			from = i
+			saved = state.upto
 		}
+		break
 	}
-	return list
-}
-
-// states returns the tail's checkpoint, and the saves that began after it.
-func (t tail) states() (list []fingerprint) {
-	for _, r := range t {
-		if r.kind != kindEntry {
-			list = append(list, parseCheckpoint(r.body).fingerprint)
-		}
+	for _, state := range t.states[from:] {
+		known = append(known, state.fingerprint)
 	}
-	return list
+	return saved, known
 }
 
 // continues reports whether a stored file is among the known states. A log that is not whole, or has lost its
@@ -97,21 +108,81 @@ func continues(known []fingerprint, stored fingerprint, whole bool) bool {
 		(!whole || len(known) == 0) && !slices.ContainsFunc(known, alike)
 }
 
-// apply applies every entry that begins where the document is. The other entries are in base already, or follow a hole.
-func (out *Replayed) apply(base *document.Snapshot, entries []entry) *document.Document {
-	d := document.Open(base)
-	out.Changed, out.Changes = false, nil
-	for i := range entries {
-		e := &entries[i]
-		if e.before != d.Timestamp() {
-			continue
-		}
-		var err error
-		if d, err = e.apply(d); err != nil {
-			out.Lost = errors.New("a change in the log cannot be applied") // err may quote the document
-			return out.apply(base, slices.Delete(entries, i, i+1))
-		}
-		out.Changed, out.Changes = true, append(out.Changes, e.changes...)
+// Bounds on the memory of one room's [Replayed.Changes]. A running node keeps no more for an archive either. Without a
+// history, the changes only name the authors of the last seconds for a webhook.
+const (
+	historyBytes = 32 << 20
+	authorsBytes = 1 << 20
+)
+
+// run is one pass of a tail over a stored room.
+type run struct {
+	document *document.Document // nil once an entry has failed, which leaves it half changed
+	bad      []int64            // the sequence numbers of the entries that have failed, also in earlier passes
+	changed  bool
+
+	files   bool
+	changes []document.Change
+	free    int64 // the bytes left for changes
+}
+
+// apply applies the entries after a sequence number. It begins again without an entry that fails.
+func (t *Tails) apply(ctx context.Context, tail *tail, base *document.Snapshot, after int64, files bool) (*run, error) {
+	free := 2 * min(historyBytes/2, t.cache.limit)
+	if files {
+		free = authorsBytes
 	}
-	return d
+	pass := new(run)
+	for pass.document == nil {
+		pass = &run{document: document.Open(base), bad: pass.bad, files: files, free: free}
+		err := t.each(ctx, tail, func(r record) {
+			if r.kind == kindEntry && r.seq > after {
+				pass.apply(r)
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return pass, nil
+}
+
+// apply applies an entry if it begins where the document is. Otherwise the document has it, or it follows a hole. An
+// invalid entry counts as a hole.
+func (p *run) apply(r record) {
+	if p.document == nil || slices.Contains(p.bad, r.seq) {
+		return
+	}
+	e, err := parseEntry(bytes.Clone(r.body))
+	if err != nil || e.before != p.document.Timestamp() {
+		return
+	}
+	p.document, err = e.apply(p.document)
+	if err != nil { // it may quote the document, and so is not passed on
+		p.bad = append(p.bad, r.seq)
+		return
+	}
+	p.changed = true
+	for _, c := range e.changes {
+		p.keep(c)
+	}
+}
+
+// keep adds a change, and drops the oldest changes if that exceeds the bound.
+func (p *run) keep(c document.Change) {
+	if p.files {
+		c.Patches, c.Flips, c.State = nil, nil, nil
+	}
+	p.changes = append(p.changes, c)
+	p.free -= weight(&c)
+	for p.free < 0 && len(p.changes) > 1 {
+		p.free += weight(&p.changes[0])
+		p.changes[0] = document.Change{}
+		p.changes = p.changes[1:]
+	}
+}
+
+func weight(c *document.Change) int64 {
+	const itself = 144
+	return int64(itself + len(c.Client) + len(c.Subject) + len(c.User) + len(c.Flips) + len(c.Patches))
 }

@@ -25,6 +25,7 @@ func essence(s *document.Snapshot) string {
 func TestRandomStoriesSurviveKills(t *testing.T) {
 	for seed := range uint64(12) {
 		n, dice := newNode(t), enginetest.Seeded(seed, 20_000)
+		n.memory = []int64{0, 1, 8 << 10}[seed%3]
 		want := map[string]string{}
 		for life := 0; life < 5; life++ {
 			must(t, n.tryStart(32<<10))
@@ -47,7 +48,7 @@ func TestRandomStoriesSurviveKills(t *testing.T) {
 					saving[r]()
 					delete(saving, r)
 				case roll == 8:
-					must(t, n.trim(t.Context(), dice.Roll(2) == 0))
+					must(t, n.trim(t.Context(), trimMode(dice.Roll(3))))
 				case roll < 13:
 					ask(request.Request{Kind: request.AskWrite, Text: []byte(dice.Patches(true)), Key: fmt.Sprint(life, "-", step)})
 				case roll == 13:
@@ -77,8 +78,8 @@ func TestReplayHasAuthorsAndSkipsTimestamps(t *testing.T) {
 	if c := r.replayed.Changes; len(c) != 3 || c[0].Before != 2 || c[2].Subject != "ada" || c[2].Client != "tab" || c[2].Time != someTime {
 		t.Errorf("the changes are %+v", c)
 	}
-	if got := r.add(1).snapshot().Timestamp(); got < someTime || !n.Whole() {
-		t.Errorf("the next timestamp is %d; whole: %v", got, n.Whole())
+	if got := r.add(1).snapshot().Timestamp(); got < someTime || !n.tails.Whole {
+		t.Errorf("the next timestamp is %d; whole: %v", got, n.tails.Whole)
 	}
 }
 
@@ -109,7 +110,8 @@ func TestLogCutAtEveryByteOpens(t *testing.T) {
 			must(t, os.WriteFile(path, append([]byte(whole[:length]), make([]byte, zeros)...), 0o600))
 			tails, err := Read(t.Context(), NewFolder(n.dir))
 			must(t, err)
-			if got := tails.Replay("a", new(document.Snapshot), true); got.Snapshot.Len() != notes || got.Lost != nil || !tails.Whole {
+			got, err := tails.Replay(t.Context(), "a", new(document.Snapshot), true)
+			if must(t, err); got.Snapshot.Len() != notes || got.Lost != nil || !tails.Whole {
 				t.Fatalf("cut at %d: %d notes, want %d; lost: %v; whole: %v", length, got.Snapshot.Len(), notes, got.Lost, tails.Whole)
 			}
 		}
@@ -123,7 +125,11 @@ func TestLogCutAtEveryByteOpens(t *testing.T) {
 		if n.kill(); strings.Contains(n.said.String(), "torn") || n.content("*aside*") != "" {
 			t.Fatalf("cut at %d: the end was not simply cut: %s", length, n.said)
 		}
-		must(t, errors.Join(os.Remove(n.folder.Name(2)), os.Remove(n.folder.Name(3))))
+		numbers, err := n.folder.log.List()
+		must(t, err)
+		for _, number := range numbers {
+			must(t, os.Remove(n.folder.Name(number)))
+		}
 	}
 }
 
@@ -141,7 +147,7 @@ func TestDamageIsKeptAsideAndHarmsNoNeighbour(t *testing.T) {
 	for at := from; at < to; at++ {
 		damaged = []byte(whole)
 		damaged[at] ^= 0x41
-		if records, found := scan(damaged); found == nil || *found != (flaw{offset: from}) || string(join(records, nil)) != whole[:from]+whole[to:] {
+		if found := scan(damaged, func(record) {}); found == nil || *found != (flaw{offset: from}) || string(intact(damaged, nil)) != whole[:from]+whole[to:] {
 			t.Fatalf("damage at %d is found as %+v", at, found)
 		}
 	}
@@ -149,8 +155,8 @@ func TestDamageIsKeptAsideAndHarmsNoNeighbour(t *testing.T) {
 	n.start().room("b").want(4, nil)
 	a = n.room("a").want(2, errHole).add(1)
 	n.wantSaid("is damaged", fmt.Sprint("at=", from), n.folder.Name(-1), "room=a")
-	if kept, _ := os.ReadFile(n.folder.Name(-1)); !bytes.Equal(kept, damaged) || n.Whole() || strings.Contains(n.said.String(), "words") {
-		t.Errorf("kept %d of %d bytes; whole: %v; said: %s", len(kept), len(damaged), n.Whole(), n.said)
+	if kept, _ := os.ReadFile(n.folder.Name(-1)); !bytes.Equal(kept, damaged) || n.tails.Whole || strings.Contains(n.said.String(), "words") {
+		t.Errorf("kept %d of %d bytes; whole: %v; said: %s", len(kept), len(damaged), n.tails.Whole, n.said)
 	}
 	n.kill()
 	n.start().room("a").want(3, nil).save()

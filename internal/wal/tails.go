@@ -2,78 +2,187 @@ package wal
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
+
+	"github.com/weftsync/weft/internal/varint"
 )
 
-// Tails is the changes that a log has and its storage may lack.
+// Tails is the changes that a log has and its storage may lack. It is safe for concurrent use.
 type Tails struct {
 	// Whole means that the log has every change that a client has heard of and that was not saved.
 	Whole bool
 
-	rooms    map[string]tail
+	from     Segments
 	segments []*segment
 	flaws    map[int64]*flaw
 	seq      int64 // the highest sequence number
 	marker   string
+
+	mu    sync.Mutex
+	rooms map[string]*tail
+	cache cache
 }
 
-// tail is a room's records since its last checkpoint, with that checkpoint.
-type tail []record
+// tail describes the records of a room that a replay may need. It does not change once the log is read.
+//
+// In a whole log, these are the records since the last checkpoint. Any other log may be part of a copy in which the
+// room is older than that checkpoint, so its tails reach back as far as the log does.
+type tail struct {
+	room        string
+	first, last int64   // sequence numbers
+	segments    []int64 // those with any of its records
+	bytes       int64   // of all its records in those segments
 
-// Read reads a log without changing it. from may be nil. Beside a running node, the result may lack records.
+	lastEntry int64 // a sequence number; 0 if there is no entry
+	end       int64 // the timestamp after the last entry
+
+	states []checkpoint // the saves that have begun or ended, in order
+	latest int          // the index in states of the last checkpoint
+	saved  int64        // the sequence number up to which that checkpoint has the records
+}
+
+// Read reads a log into memory without changing it. from may be nil. Beside a running node, call Read before you read
+// a room, since the node removes changes from the log as it saves them.
 func Read(ctx context.Context, from Segments) (*Tails, error) {
-	t := &Tails{rooms: map[string]tail{}, flaws: map[int64]*flaw{}}
+	return readWithin(ctx, from, unbounded)
+}
+
+// readWithin is [Read] with a bound on the bytes of records in memory. A replay reads the others again.
+func readWithin(ctx context.Context, from Segments, memory int64) (*Tails, error) {
+	return readChosen(ctx, from, memory, func(int64) bool { return true })
+}
+
+func readChosen(ctx context.Context, from Segments, memory int64, chosen func(segment int64) bool) (*Tails, error) {
+	t := &Tails{from: from, rooms: map[string]*tail{}, flaws: map[int64]*flaw{}, cache: newCache(memory)}
 	if from == nil {
 		return t, nil
 	}
 	numbers, err := from.List(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("the write-ahead log cannot be read: %w", err)
+		return nil, unreadable(err)
 	}
 	for _, n := range slices.Sorted(slices.Values(numbers)) {
-		if n < 0 {
+		if n < 0 || !chosen(n) {
 			continue
 		}
 		data, err := from.Read(ctx, n)
 		switch {
 		case err != nil:
-			return nil, fmt.Errorf("the write-ahead log cannot be read: %w", err)
+			return nil, unreadable(err)
 		case n == marker:
 			t.marker, t.Whole = string(data), vouches(string(data), from)
 		case !t.add(n, data):
 			return nil, fmt.Errorf("%w: a later release has written %s: start that release, and stop it cleanly", ErrUnfit, from.Name(n))
 		}
 	}
-	maps.DeleteFunc(t.rooms, func(_ string, records tail) bool {
-		return !slices.ContainsFunc(records, func(r record) bool { return r.kind == kindEntry })
-	})
+	_, copiable := from.(*Folder) // a database's dump has the rooms and the log as of one moment
+	for room, tail := range t.rooms {
+		if t.Whole || !copiable {
+			tail.dropSaved()
+		}
+		if tail.lastEntry < tail.first {
+			t.remove(room)
+		}
+	}
 	return t, nil
 }
 
+func unreadable(err error) error { return fmt.Errorf("the write-ahead log cannot be read: %w", err) }
+
 // add reads a segment. It returns false if the segment has an unknown kind of record.
 func (t *Tails) add(number int64, data []byte) bool {
-	records, found := scan(data)
-	if found != nil {
-		t.flaws[number], t.Whole = found, t.Whole && found.torn // nobody has heard of a record that a kill has torn
-	}
 	s := newSegment(number)
-	s.size, t.segments = int64(len(data)), append(t.segments, s)
-	for _, r := range records {
-		if r.kind > kindCheckpoint {
-			return false
+	s.size = int64(len(data))
+	t.segments = append(t.segments, s)
+	known := true
+	found := scan(data, func(r record) {
+		known = known && r.kind <= kindCheckpoint
+		if t.rooms[r.room] == nil {
+			t.rooms[r.room] = &tail{room: r.room, first: r.seq}
 		}
+		t.rooms[r.room].add(number, r)
+		t.cache.offer(r)
 		s.note(r.room, r.seq)
-		list := t.rooms[r.room]
-		if r.kind == kindCheckpoint {
-			upto := parseCheckpoint(r.body).upto
-			list = slices.DeleteFunc(list, func(old record) bool { return old.seq <= upto || old.kind != kindEntry })
-		}
-		t.rooms[r.room], t.seq = append(list, r), max(t.seq, r.seq)
+		t.seq = max(t.seq, r.seq)
+	})
+	if found != nil {
+		t.flaws[number] = found
+		t.Whole = t.Whole && found.torn // nobody has heard of a record that a kill has torn
 	}
-	return true
+	return known
+}
+
+func (t *tail) add(segment int64, r record) {
+	if n := len(t.segments); n == 0 || t.segments[n-1] != segment {
+		t.segments = append(t.segments, segment)
+	}
+	t.bytes += int64(len(r.raw))
+	t.first = min(t.first, r.seq)
+	t.last = max(t.last, r.seq)
+	if r.kind == kindEntry {
+		timestamps := varint.Reader{Rest: r.body}
+		timestamps.Number()
+		t.end = timestamps.Number()
+		t.lastEntry = r.seq
+		return
+	}
+	state := parseCheckpoint(r.body)
+	if r.kind == kindCheckpoint {
+		t.latest = len(t.states)
+		t.saved = state.upto
+	}
+	t.states = append(t.states, state)
+}
+
+// dropSaved lets the tail begin at its last checkpoint.
+func (t *tail) dropSaved() {
+	t.first = max(t.first, t.saved+1)
+	t.states = t.states[t.latest:]
+	t.latest = 0
 }
 
 // Rooms lists the rooms that have a tail, in byte order.
-func (t *Tails) Rooms() []string { return slices.Sorted(maps.Keys(t.rooms)) }
+func (t *Tails) Rooms() []string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Sorted(maps.Keys(t.rooms))
+}
+
+// Has reports whether a room has a tail.
+func (t *Tails) Has(room string) bool { return t.of(room) != nil }
+
+// Damage describes the damaged segments, or is nil. A torn end is no damage.
+func (t *Tails) Damage() (err error) {
+	for _, number := range slices.Sorted(maps.Keys(t.flaws)) {
+		if found := t.flaws[number]; !found.torn {
+			err = errors.Join(err, fmt.Errorf("the write-ahead log is damaged at byte %d of %s: the next node to start keeps its intact changes", found.offset, t.from.Name(number)))
+		}
+	}
+	return err
+}
+
+func (t *Tails) isEmpty() bool { return t.marker == "" && len(t.segments) == 0 }
+
+// of returns nil if the room has no tail.
+func (t *Tails) of(room string) *tail {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.rooms[room]
+}
+
+func (t *Tails) put(tail *tail) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.rooms[tail.room] = tail
+}
+
+func (t *Tails) remove(room string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.rooms, room)
+	t.cache.drop(room)
+}

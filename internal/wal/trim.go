@@ -2,6 +2,7 @@ package wal
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -14,11 +15,27 @@ import (
 // tidyEvery is the least time between two trims, and between the saves of a room while the log fails.
 const tidyEvery = 2 * time.Second
 
+// linger is how long a folder keeps changes that are saved. A backup that copies a room's file just before a save, and
+// the log just after, needs them.
+const linger = 15 * time.Second
+
+// trimMode says how much a trim removes.
+type trimMode int
+
+const (
+	trimLate trimMode = iota // the segments without a needed record, once they have lingered
+	trimNow                  // the same segments at once
+	trimAll                  // every record that is not needed, by rewriting segments
+)
+
 // segment describes the records in a segment.
 type segment struct {
 	number, size int64
 	last         int64 // the highest sequence number
 	rooms        map[string]span
+	inherited    bool      // it is from an earlier process, and durable
+	hasEdits     bool      // this process has appended entries
+	needless     time.Time // when a trim first found no needed record; guarded by Log.trimming
 }
 
 // span is the sequence numbers of a room's first and last record.
@@ -52,12 +69,18 @@ func (n needs) in(s *segment) (some, all bool) {
 func (l *Log) tidy(ctx context.Context) {
 	reports, log := rate.Sometimes{Interval: time.Minute}, l.config.Logger
 	for flow.Until(ctx, l.untidy) {
-		status := l.Status()
+		l.mu.Lock()
+		status := Status{Bytes: l.size, Err: l.failure}
+		unmarked := !l.marked || l.folder != nil && l.failure != nil
+		l.mu.Unlock()
 		for _, room := range l.overdue() {
 			l.config.Hurry(room)
 		}
 		limited, cancel := context.WithTimeout(ctx, commitWithin)
-		err := l.trim(limited, status.Bytes > l.segmentsWorth(2*checkpointAbove))
+		err := l.trim(limited, l.trimModeFor(status))
+		if unmarked {
+			err = errors.Join(err, l.mark(limited, markedOpen))
+		}
 		cancel()
 		switch {
 		case ctx.Err() != nil:
@@ -70,7 +93,6 @@ func (l *Log) tidy(ctx context.Context) {
 			reports.Do(func() {
 				log.Error("the write-ahead log cannot be written; rooms are saved every few seconds instead, and a crash may lose their last edits", "error", status.Err)
 			})
-			l.vouchAgain(ctx)
 		case err != nil:
 			reports.Do(func() { log.Warn("saved changes cannot be removed from the write-ahead log", "error", err) })
 		}
@@ -97,36 +119,43 @@ func (l *Log) overdue() (rooms []string) {
 	return rooms
 }
 
-// vouchAgain puts a folder's marker back once every change that the log has missed is saved.
-func (l *Log) vouchAgain(ctx context.Context) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.missed) == 0 {
-		l.failure = l.folder.Replace(ctx, marker, []byte(markerText(markedOpen, l.folder)))
-		l.publishLocked()
+func (l *Log) trimModeFor(s Status) trimMode {
+	switch {
+	case s.Bytes > l.segmentsWorth(2*checkpointAbove):
+		return trimAll
+	case s.Bytes > l.segmentsWorth(checkpointAbove), s.Err != nil, l.folder == nil:
+		return trimNow
 	}
+	return trimLate
 }
 
 // trim removes the records that are saved, oldest first, so that no entry outlives the checkpoint that supersedes it.
-// At a segment that also has needed records it stops, unless rewrite is set.
-func (l *Log) trim(ctx context.Context, rewrite bool) error {
+func (l *Log) trim(ctx context.Context, mode trimMode) error {
 	if err := l.trimming.Acquire(ctx); err != nil {
 		return err
 	}
 	defer l.trimming.Release()
 	l.mu.Lock()
-	if rewrite || len(l.unsaved) == 0 {
+	if mode == trimAll || len(l.unsaved) == 0 {
 		l.current = nil
 	}
 	needed := needs(maps.Clone(l.unsaved))
 	sealed := slices.DeleteFunc(slices.Clone(l.segments), func(s *segment) bool { return s == l.current })
 	l.mu.Unlock()
+	lingering := false
 	for _, s := range sealed {
 		switch some, all := needed.in(s); {
 		case some && all:
 			continue
-		case some && !rewrite:
+		case some && mode != trimAll:
 			return nil
+		case !some && s.needless.IsZero():
+			s.needless = time.Now()
+		}
+		lingering = lingering || mode == trimLate && s.hasEdits && time.Since(s.needless) < linger
+		if lingering {
+			flow.Wake(l.untidy)
+			continue
 		}
 		if err := l.filter(ctx, s, needed); err != nil {
 			return err
@@ -137,8 +166,10 @@ func (l *Log) trim(ctx context.Context, rewrite bool) error {
 
 // filter leaves only the needed records in a segment that gets no more appends.
 func (l *Log) filter(ctx context.Context, s *segment, needed needs) error {
-	if err := l.syncUpto(ctx, s.last); err != nil {
-		return err
+	if !s.inherited {
+		if err := l.syncUpto(ctx, s.last); err != nil {
+			return err
+		}
 	}
 	rest := newSegment(s.number)
 	var kept []byte
@@ -147,22 +178,21 @@ func (l *Log) filter(ctx context.Context, s *segment, needed needs) error {
 		if err != nil {
 			return err
 		}
-		records, _ := scan(data)
-		for _, r := range records {
+		scan(data, func(r record) {
 			if needed.record(r.room, r.seq) {
 				rest.note(r.room, r.seq)
 				kept = append(kept, r.raw...)
 			}
-		}
+		})
 	}
 	if err := l.config.Segments.Replace(ctx, s.number, kept); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	rest.size = int64(len(kept))
-	l.size += rest.size - s.size
-	if *s = *rest; s.size == 0 {
+	l.size += int64(len(kept)) - s.size
+	s.size, s.last, s.rooms = int64(len(kept)), rest.last, rest.rooms
+	if s.size == 0 {
 		l.segments = slices.DeleteFunc(l.segments, func(other *segment) bool { return other == s })
 	}
 	l.advanceLocked()
@@ -171,7 +201,7 @@ func (l *Log) filter(ctx context.Context, s *segment, needed needs) error {
 
 // Purge removes the earlier records of a room that has been erased and then saved.
 func (l *Log) Purge(ctx context.Context, room string) error {
-	if err := l.trim(ctx, true); err != nil {
+	if err := l.trim(ctx, trimAll); err != nil {
 		return err
 	}
 	if err := l.trimming.Acquire(ctx); err != nil {
@@ -179,11 +209,7 @@ func (l *Log) Purge(ctx context.Context, room string) error {
 	}
 	defer l.trimming.Release()
 	// Besides the segments that are kept aside, a failover of a database may have brought removed segments back.
-	return keepOnly(ctx, l.config.Segments, func(r record) bool { return r.room != room }, func(number int64) bool {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return !slices.ContainsFunc(l.segments, func(s *segment) bool { return s.number == number })
-	})
+	return keepOnly(ctx, l.config.Segments, func(r record) bool { return r.room != room }, l.isUnknown)
 }
 
 // Purge removes a room from a log that is not open. in may be nil.
@@ -205,8 +231,7 @@ func keepOnly(ctx context.Context, in Segments, keep func(record) bool, chosen f
 		if err != nil {
 			return err
 		}
-		records, _ := scan(data)
-		if kept := join(records, keep); len(kept) < len(data) || len(data) == 0 {
+		if kept := intact(data, keep); len(kept) < len(data) || len(data) == 0 {
 			if err := in.Replace(ctx, n, kept); err != nil {
 				return err
 			}

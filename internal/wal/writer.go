@@ -38,22 +38,21 @@ func (l *Log) Pending() []string {
 	if l == nil {
 		return nil
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	return l.tails.Rooms()
 }
 
 // IsPending reports whether [Log.Pending] has a room. l may be nil.
-func (l *Log) IsPending(room string) bool { return l != nil && l.tailOf(room) != nil }
+func (l *Log) IsPending(room string) bool { return l != nil && l.tails.Has(room) }
 
-func (l *Log) tailOf(room string) tail {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.tails.rooms[room]
+// Reserve comes before [Log.Load]. It waits until the room's replayed changes fit into
+// memory. If release is not nil, memory is scarce: the caller saves changes that it would keep, and calls release.
+// l may be nil.
+func (l *Log) Reserve(ctx context.Context, room string) (release func(), err error) {
+	if l == nil {
+		return nil, nil
+	}
+	return l.tails.reserve(ctx, room)
 }
-
-// Whole reports [Tails.Whole] of the previous process. l may be nil.
-func (l *Log) Whole() bool { return l != nil && l.tails.Whole }
 
 // Load replays a room's tail onto the stored room, which may be nil, and returns the writer for its further changes.
 // If the result has changed, the caller must save it. files is [Home.Files]. l may be nil.
@@ -61,14 +60,23 @@ func (l *Log) Load(ctx context.Context, room string, stored *document.Snapshot, 
 	if l == nil {
 		return nil, Replayed{Snapshot: stored}, nil
 	}
-	t, empty := l.tailOf(room), new(document.Snapshot)
-	out := t.replay(stored, files, l.Whole())
+	if err := l.Adopt(ctx); err != nil {
+		return nil, Replayed{}, err
+	}
+	t, empty := l.tails.of(room), new(document.Snapshot)
+	out := Replayed{Snapshot: stored}
+	if t != nil {
+		var err error
+		if out, err = l.tails.Replay(ctx, room, stored, files); err != nil {
+			return nil, out, err
+		}
+	}
 	if out.Lost != nil {
 		if err := l.trimming.Acquire(ctx); err != nil {
 			return nil, out, err
 		}
 		defer l.trimming.Release()
-		if err := t.setAside(ctx, l.config.Segments, l.config.Logger, out.Lost); err != nil {
+		if err := l.tails.setAside(ctx, t, l.config.Logger, out.Lost); err != nil {
 			return nil, out, err
 		}
 	}
@@ -101,7 +109,7 @@ func (w *Writer) Append(d *document.Document, changes []document.Change) {
 
 	l := w.log
 	l.mu.Lock()
-	defer l.mu.Unlock()
+	defer l.unlockAndAwaitWrite(l.seq)
 	if l.unsaved[w.room] == 0 {
 		l.unsaved[w.room] = l.seq + 1
 		l.appendLocked(kindCheckpoint, w.room, checkpoint{l.seq, w.stored}.body())
@@ -130,10 +138,10 @@ func (w *Writer) Last() int64 {
 
 // Safe returns the sequence number up to which changes outlive the process, so that clients may hear of them.
 func (w *Writer) Safe() int64 {
-	if w == nil || w.log.folder != nil && !w.log.taken.Load() {
+	if w == nil {
 		return math.MaxInt64
 	}
-	return w.log.synced.Load()
+	return w.log.safe.Load()
 }
 
 // AwaitSafe waits until [Writer.Safe] has reached seq.
@@ -141,7 +149,7 @@ func (w *Writer) AwaitSafe(ctx context.Context, seq int64) error {
 	if w.Safe() >= seq {
 		return nil
 	}
-	return w.log.syncUpto(ctx, seq)
+	return w.log.await(ctx, func() bool { return w.Safe() >= seq })
 }
 
 // Sync waits until the room's changes up to seq survive a power cut. It may return [ErrMissed].
@@ -158,9 +166,9 @@ func (w *Writer) Sync(ctx context.Context, seq int64) error {
 	return err
 }
 
-// Admit waits until a database's log has space for another change of the room.
+// Admit waits until the log has space for another change of the room.
 func (w *Writer) Admit(ctx context.Context) error {
-	if w == nil || w.log.folder != nil {
+	if w == nil || w.log.folder != nil && !w.log.stalled.Load() {
 		return nil
 	}
 	l := w.log
@@ -169,7 +177,7 @@ func (w *Writer) Admit(ctx context.Context) error {
 		for _, b := range l.batches {
 			waiting += int64(len(b.data))
 		}
-		return waiting < l.segmentsWorth(mostUncommitted) && !l.fullLocked(w.room)
+		return waiting < l.segmentsWorth(mostUncommitted) && (l.folder != nil || !l.fullLocked(w.room))
 	})
 }
 
@@ -197,7 +205,7 @@ func (w *Writer) Checkpoint(s *document.Snapshot, position int64) (saved func())
 func (w *Writer) note(c checkpoint) {
 	l := w.log
 	l.mu.Lock()
-	defer l.mu.Unlock()
+	defer l.unlockAndAwaitWrite(l.seq)
 	if (w.files || c.bans != w.stored.bans) && l.unsaved[w.room] != 0 {
 		l.appendLocked(kindSaving, w.room, c.body())
 	}
@@ -206,17 +214,18 @@ func (w *Writer) note(c checkpoint) {
 func (w *Writer) saved(c checkpoint) {
 	l := w.log
 	l.mu.Lock()
-	defer l.mu.Unlock()
+	defer l.unlockAndAwaitWrite(l.seq)
 	if w.stored = c.fingerprint; l.unsaved[w.room] == 0 {
 		return
 	}
-	delete(l.tails.rooms, w.room)
+	l.tails.remove(w.room)
 	if l.unsaved[w.room] = c.upto + 1; w.last <= c.upto {
 		delete(l.unsaved, w.room)
 	}
 	if w.last <= c.upto || l.missed[w.room] <= c.upto {
 		delete(l.missed, w.room)
 	}
-	l.appendLocked(kindCheckpoint, w.room, c.body())
+	b := l.appendLocked(kindCheckpoint, w.room, c.body())
+	b.saves = append(b.saves, Save{w.room, c.timestamp})
 	flow.Wake(l.untidy)
 }

@@ -92,7 +92,7 @@ func Open(ctx context.Context, c Config) (*Archive, error) {
 	}
 	st.ID = rec.ID
 	a := &Archive{store: st, checker: newChecker(), retention: cmp.Or(c.Retention, DefaultRetention), now: time.Now, thinning: make(chan struct{}, 1)}
-	a.housed = wal.NewHoused(a.walHome)
+	a.housed = wal.NewHoused(func(token string) wal.Home { return a.walHome(token, rec) })
 	return a, nil
 }
 

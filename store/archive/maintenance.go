@@ -76,9 +76,10 @@ func forwardProgress(report func(Progress)) func(backup.Progress) {
 
 // Verify reads every head, snapshot and segment, and checks that each snapshot plus the changes after it is the next
 // snapshot. It reports damaged objects and rooms that have lost their head, and continues. The error is nil only if it
-// has read everything and found no problem. It writes nothing, and may run beside nodes. report may be nil.
+// has read everything and found no problem. It writes nothing, and may run beside nodes. It also checks a single
+// node's write-ahead log. report may be nil.
 func (a *Archive) Verify(ctx context.Context, report func(Progress)) error {
-	return backup.Verify(ctx, a.store, forwardProgress(report))
+	return backup.Verify(ctx, a.store, a.readLog(ctx), forwardProgress(report))
 }
 
 // CopyOptions are the options of [Archive.CopyWith].
@@ -97,7 +98,8 @@ func (a *Archive) Copy(ctx context.Context, to Config, report func(Progress)) er
 
 // CopyWith copies the archive, with its id, to a location that is empty or holds an earlier copy that no node has used.
 // Only objects that are missing or damaged in the target are copied, and erased content is removed from the target.
-// Nodes may be running on the original: each room is copied in a state that it had during the call.
+// Nodes may be running on the original: each room is copied in a state that it had during the call. That includes its
+// changes in a single node's write-ahead log, which the target gets as saved changes.
 //
 // The target never gets worse. A room there is replaced only by an intact continuation of it, and a revocation
 // is removed only if it has expired or was lifted. A damaged room that the target lacks is copied with its damage.
@@ -110,5 +112,5 @@ func (a *Archive) CopyWith(ctx context.Context, to Config, o CopyOptions, report
 	if err != nil {
 		return err
 	}
-	return backup.Copy(ctx, a.store, target, backup.Options(o), forwardProgress(report))
+	return backup.Copy(ctx, a.store, target, a.readLog(ctx), backup.Options(o), forwardProgress(report))
 }

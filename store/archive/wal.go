@@ -15,28 +15,40 @@ type housed = wal.Housed
 
 func (h *leaseholder) walHome() wal.Home {
 	rec, _ := h.lease.State()
-	home := h.archive.walHome(rec.Token())
-	home.Fenced = h.lease.Fenced
+	home := h.archive.walHome(rec.Token(), h.lease.Previous())
+	home.SetPlace = h.lease.SetLog
 	return home
 }
 
-func (a *Archive) walHome(token string) wal.Home {
-	return wal.Home{Segments: wal.HomeUnder(a.store.Backend, token).Segments, ID: a.ID(), Location: a.store.Location}
+// walHome describes the log of the node that wrote the record last.
+func (a *Archive) walHome(token string, last format.LeaseRecord) wal.Home {
+	return wal.Home{Segments: wal.HomeUnder(a.store.Backend, token).Segments, ID: a.ID(), Location: a.store.Location, Place: last.Log, Unsettled: !last.Settled()}
 }
 
 // drainWAL saves the changes that a crashed single node has left in its log, for the cluster that follows it.
 func (h *leaseholder) drainWAL(ctx context.Context) error {
 	save := func(ctx context.Context, id string, r wal.Replayed) error {
-		changes := func(context.Context, int64) ([]room.Change, error) { return slices.Clone(r.Changes), nil }
-		return h.Writer(id)(ctx, Update{Snapshot: r.Snapshot, Changes: changes, Confirm: h.Confirm, own: r.Changes})
+		u := updateOf(r)
+		u.Confirm = h.Confirm
+		return h.Writer(id)(ctx, u)
 	}
-	left, err := wal.Drain(ctx, h.walHome(), wal.Storage{Load: h.archive.Load, Save: save}, h.archive.store.Log)
+	home := h.walHome()
+	home.Report(ctx, "", h.archive.store.Log)
+	left, err := wal.Drain(ctx, home.Unused(ctx, ""), wal.Storage{Load: h.archive.Load, Save: save}, h.archive.store.Log)
 	for _, failure := range left {
 		if !errors.Is(failure, room.ErrBadSnapshot) { // a damaged room must not keep the cluster down
 			return failure
 		}
 	}
+	if err == nil {
+		home.Record(ctx, "", h.archive.store.Log)
+	}
 	return err
+}
+
+func updateOf(r wal.Replayed) Update {
+	changes := func(context.Context, int64) ([]room.Change, error) { return slices.Clone(r.Changes), nil }
+	return Update{Snapshot: r.Snapshot, Changes: changes, own: r.Changes}
 }
 
 // purgeWAL removes a room that a cluster has erased from the remains of a single node's log.

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,7 @@ type Update struct {
 
 	own      []room.Change // changes that are known to have led to Snapshot
 	evicting bool          // like Final, but a head that already has the document is not compacted
+	preview  bool          // the head keeps its time, so that every real write counts as later
 }
 
 // AheadError means that nothing was written, because the head has changes that the update lacks.
@@ -213,6 +215,9 @@ func (w *Writer) attempt(ctx context.Context, u Update, m mode) (err error) {
 		}
 	}
 	d := newDraft(was, u, m, changes, lost)
+	if u.preview {
+		d.Saved = cmp.Or(was.Saved, d.Saved)
+	}
 	if err := d.store(ctx, a, w.id); err != nil {
 		w.orphans = w.orphans || len(d.uploads) > 0
 		return err

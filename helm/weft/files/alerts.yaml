@@ -86,6 +86,22 @@
   annotations:
     summary: 'The p99 ack latency is above one second.'
     runbook_url: '{{ .runbook }}#weftacksslow'
+- alert: WeftWALSlow
+  expr: max by (namespace, pod) (avg_over_time(weft_wal_lag_seconds{ {{ .ours }} }[3m])) > 0.5
+  for: 4m
+  labels:
+    severity: warning
+  annotations:
+    summary: 'The write-ahead log is slow, so edits wait or a power cut would lose more of them.'
+    runbook_url: '{{ .runbook }}#weftwalslow'
+- alert: WeftWALFailing
+  expr: sum by (namespace, pod) (increase(weft_wal_failures_total{ {{ .ours }} }[3m])) > 0
+  for: 4m
+  labels:
+    severity: critical
+  annotations:
+    summary: 'The write-ahead log cannot be written, so edits wait or a crash would lose some.'
+    runbook_url: '{{ .runbook }}#weftwalfailing'
 - alert: WeftClientsRefused
   expr: sum by (namespace, reason) (rate(weft_upgrades_refused_total{reason=~"overloaded|authorizer_down", {{ .ours }} }[5m])) > 0.1
   for: 5m

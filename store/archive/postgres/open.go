@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -128,7 +130,7 @@ func newBackend(ctx context.Context, l Location) (*Backend, error) {
 	for _, name := range ignored {
 		delete(conn.RuntimeParams, name)
 	}
-	b := &Backend{settings: &map[string]string{}}
+	b := &Backend{settings: &map[string]string{}, logging: new(atomic.Bool), ordinary: flow.NewSemaphore(max(1, int(config.MaxConns)-1))}
 	b.housed = wal.NewHoused(b.walHome)
 	for _, name := range []string{"search_path", "statement_timeout"} { // a pooler refuses these when a client connects
 		if value, ok := conn.RuntimeParams[name]; ok {

@@ -9,9 +9,11 @@ import (
 	"errors"
 	"math/rand/v2"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -21,6 +23,10 @@ type Backend struct {
 
 	pool     *pgxpool.Pool
 	settings *map[string]string // of the server, for each transaction; a pointer keeps Backend comparable
+
+	// Once a write-ahead log is in use, the other statements leave it one connection of the pool.
+	logging  *atomic.Bool
+	ordinary *flow.Semaphore
 }
 
 // FreeConnections closes each connection as soon as it is idle. Later calls open new connections.

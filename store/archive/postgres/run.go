@@ -30,6 +30,8 @@ type statement struct {
 	sql  string
 	args []string
 	body []byte // the last parameter, unless it is nil
+	// urgent means that all edits wait for the statement. Only one such statement runs at a time.
+	urgent bool
 }
 
 // outcome is the result of a statement.
@@ -40,6 +42,12 @@ type outcome struct {
 
 // run executes a statement, and repeats it if its connection turns out to be dead.
 func (b *Backend) run(ctx context.Context, s statement) (outcome, error) {
+	if !s.urgent && b.logging.Load() {
+		if err := b.ordinary.Acquire(ctx); err != nil {
+			return outcome{}, err
+		}
+		defer b.ordinary.Release()
+	}
 	patience := firstPatience + time.Duration(len(s.body))*timePerByte
 	for repeated := false; ; repeated = true {
 		conn, err := b.pool.Acquire(ctx)

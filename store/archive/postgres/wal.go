@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/internal/format"
@@ -25,8 +28,14 @@ const (
 	fenced = `WITH lease AS (SELECT FROM weft_objects WHERE key = '` + format.LeaseRecordKey + `' AND position(convert_to($1::text, 'UTF8') IN body) > 0 FOR SHARE)`
 	// dropRows removes the rows of a segment, except the row that starts at $3.
 	dropRows = `, gone AS (DELETE FROM weft_wal WHERE segment = $2::bigint AND start <> $3::bigint AND EXISTS (SELECT FROM lease))`
-	putRow   = ` INSERT INTO weft_wal SELECT $2::bigint, $3::bigint, $4::bytea FROM lease ON CONFLICT (segment, start) DO UPDATE SET body = excluded.body
-		RETURNING extract(epoch FROM pg_postmaster_start_time())::text`
+	putRow   = ` INSERT INTO weft_wal SELECT $2::bigint, $3::bigint, $6::bytea FROM lease ON CONFLICT (segment, start) DO UPDATE SET body = excluded.body
+		RETURNING extract(epoch FROM pg_postmaster_start_time())::text, ` + hasWitness + `::text`
+	// hasWitness looks for the row ($4, $5).
+	hasWitness = `EXISTS (SELECT FROM weft_wal w WHERE w.segment = $4::bigint AND w.start = $5::bigint)`
+	// moveWitness gives the marker's row a new start, unless the former witness is lost.
+	moveWitness = `, moved AS (UPDATE weft_wal SET start = $3::bigint WHERE segment = $2::bigint AND EXISTS (SELECT FROM lease) AND ` + hasWitness + `)`
+	// unlessFenced ends a statement that inserts nothing.
+	unlessFenced = ` SELECT ''::text FROM lease`
 
 	// salvageLog keeps the rows that can be read, page by page, except the marker of wholeness.
 	salvageLog = `DO $$
@@ -56,17 +65,31 @@ type housed = wal.Housed
 
 // walHome gives package archive the table weft_wal. Writes succeed only while the lease record has the token.
 func (b *Backend) walHome(token string) wal.Home {
-	return wal.Home{Segments: logTable{b, token, new(atomic.Value)}}
+	return wal.Home{Segments: &logTable{backend: b, token: token, turn: flow.NewSemaphore(1)}}
 }
 
 // logTable implements [wal.Segments].
+//
+// A failover or a restore loses a database's latest commits, so a database that has the row of the last append has all
+// earlier rows. Each append looks for that row, the witness. Before it is removed, the marker's row takes its part.
 type logTable struct {
 	backend *Backend
 	token   string
-	server  *atomic.Value // the start time of the server that had the last append, or else the first write
+	damaged atomic.Bool // the table was rebuilt since the last append
+
+	turn    *flow.Semaphore // guards the fields below
+	witness rowKey
+	server  string // the start time of the server that had the last append, or else the marker; empty before either
 }
 
-func (t logTable) Prepare(ctx context.Context) error {
+type rowKey struct{ segment, start int64 }
+
+const markerSegment = 0
+
+// newMarkerRow returns a key that no earlier state of the table has. The marker has one row, whose start no reader needs.
+func newMarkerRow() rowKey { return rowKey{markerSegment, rand.Int64()} }
+
+func (t *logTable) Prepare(ctx context.Context) error {
 	found, err := t.backend.run(ctx, statement{sql: logRights})
 	switch {
 	case err != nil:
@@ -84,7 +107,7 @@ func (t logTable) Prepare(ctx context.Context) error {
 }
 
 // run names the right table in the advice of an error.
-func (t logTable) run(ctx context.Context, s statement) (outcome, error) {
+func (t *logTable) run(ctx context.Context, s statement) (outcome, error) {
 	out, err := t.backend.run(ctx, s)
 	switch failure, _ := errors.AsType[*pgconn.PgError](err); {
 	case isDamagedPage(err):
@@ -98,18 +121,18 @@ func (t logTable) run(ctx context.Context, s statement) (outcome, error) {
 }
 
 // salvage rebuilds a damaged table if this process holds the archive, and says how that went.
-func (t logTable) salvage(ctx context.Context) string {
+func (t *logTable) salvage(ctx context.Context) string {
 	if t.token == "" {
 		return "start the node, which keeps the readable rows"
 	}
-	t.server.Store("damaged")
+	t.damaged.Store(true)
 	if _, err := t.backend.run(ctx, statement{sql: salvageLog}); err != nil {
 		return fmt.Sprintf("it cannot be rebuilt, which needs the rights TRUNCATE and TEMPORARY (%v)", err)
 	}
 	return "it was rebuilt from its readable rows, and pages will resend the other changes"
 }
 
-func (t logTable) List(ctx context.Context) (segments []int64, err error) {
+func (t *logTable) List(ctx context.Context) (segments []int64, err error) {
 	if found, err := t.run(ctx, statement{sql: logRights}); err != nil || len(found.Rows) == 0 {
 		return nil, err
 	}
@@ -124,47 +147,103 @@ func (t logTable) List(ctx context.Context) (segments []int64, err error) {
 	return segments, nil
 }
 
-func (t logTable) Read(ctx context.Context, segment int64) (data []byte, err error) {
+func (t *logTable) Read(ctx context.Context, segment int64) (data []byte, err error) {
 	found, err := t.run(ctx, statement{sql: `SELECT body FROM weft_wal WHERE segment = $1 ORDER BY start`, args: []string{strconv.FormatInt(segment, 10)}})
 	if err != nil {
 		return nil, err
 	}
-	for _, row := range found.Rows {
-		data = append(data, row[0]...)
+	parts := make([][]byte, len(found.Rows))
+	for i, row := range found.Rows {
+		parts[i] = row[0]
 	}
-	return data, nil
+	return slices.Concat(parts...), nil
 }
 
-func (t logTable) Append(ctx context.Context, segment, offset int64, data []byte) error {
-	row, err := t.write(ctx, fenced+putRow, segment, offset, data)
+func (t *logTable) Append(ctx context.Context, segment, offset int64, data []byte) error {
+	if err := t.turn.Acquire(ctx); err != nil {
+		return err
+	}
+	defer t.turn.Release()
+	key := rowKey{segment, offset}
+	row, err := t.write(ctx, statement{sql: fenced + putRow, body: data, urgent: true}, key, t.witness)
 	if err != nil {
 		return err
 	}
-	if was := t.server.Swap(string(row[0])); was != nil && was != string(row[0]) {
-		return wal.ErrMayHaveLost
+	was := t.server
+	t.server = string(row[0])
+	t.witness = key
+	switch {
+	case t.damaged.Swap(false), was != "" && string(row[1]) != "true":
+		return wal.ErrLost
+	case was != "" && was != t.server:
+		return wal.ErrRestarted
 	}
 	return nil
 }
 
-func (t logTable) Replace(ctx context.Context, segment int64, data []byte) error {
-	if len(data) == 0 {
-		_, err := t.write(ctx, fenced+dropRows+` SELECT ''::text FROM lease`, segment, -1, nil)
+func (t *logTable) Replace(ctx context.Context, segment int64, data []byte) error {
+	if segment == markerSegment && len(data) > 0 {
+		return t.putMarker(ctx, data)
+	}
+	if err := t.spareWitness(ctx, segment); err != nil {
 		return err
 	}
-	row, err := t.write(ctx, fenced+dropRows+putRow, segment, 0, data)
-	if err == nil {
-		t.server.CompareAndSwap(nil, string(row[0]))
+	if len(data) == 0 {
+		_, err := t.write(ctx, statement{sql: fenced + dropRows + unlessFenced}, rowKey{segment, -1})
+		return err
 	}
+	_, err := t.write(ctx, statement{sql: fenced + dropRows + putRow, body: data}, rowKey{segment, 0}, rowKey{})
 	return err
 }
 
-// write runs a statement that returns a row unless it is fenced.
-func (t logTable) write(ctx context.Context, sql string, segment, start int64, data []byte) (row [][]byte, err error) {
+// putMarker writes the marker, which is the witness until the first append.
+func (t *logTable) putMarker(ctx context.Context, data []byte) error {
+	if err := t.turn.Acquire(ctx); err != nil {
+		return err
+	}
+	defer t.turn.Release()
+	t.backend.logging.Store(true)
+	key := newMarkerRow()
+	row, err := t.write(ctx, statement{sql: fenced + dropRows + putRow, body: data, urgent: true}, key, t.witness)
+	switch {
+	case err != nil:
+		return err
+	case t.server == "":
+		t.server = string(row[0])
+		t.witness = key
+	case string(row[1]) == "true": // otherwise the next append reports the loss
+		t.witness = key
+	}
+	return nil
+}
+
+// spareWitness comes before a segment is replaced.
+func (t *logTable) spareWitness(ctx context.Context, segment int64) error {
+	if err := t.turn.Acquire(ctx); err != nil {
+		return err
+	}
+	defer t.turn.Release()
+	if segment == markerSegment || segment != t.witness.segment {
+		return nil
+	}
+	key := newMarkerRow()
+	if _, err := t.write(ctx, statement{sql: fenced + moveWitness + unlessFenced, urgent: true}, key, t.witness); err != nil {
+		return err
+	}
+	t.witness = key
+	return nil
+}
+
+// write runs a statement that returns a row unless it is fenced. Its parameters are the token, the keys and the body.
+func (t *logTable) write(ctx context.Context, s statement, keys ...rowKey) (row [][]byte, err error) {
 	if t.token == "" {
 		return nil, archive.ErrFenced
 	}
-	args := []string{t.token, strconv.FormatInt(segment, 10), strconv.FormatInt(start, 10)}
-	switch done, err := t.run(ctx, statement{sql: sql, args: args, body: data}); {
+	s.args = []string{t.token}
+	for _, key := range keys {
+		s.args = append(s.args, strconv.FormatInt(key.segment, 10), strconv.FormatInt(key.start, 10))
+	}
+	switch done, err := t.run(ctx, s); {
 	case err != nil:
 		return nil, err
 	case len(done.Rows) == 0:
@@ -174,6 +253,6 @@ func (t logTable) write(ctx context.Context, sql string, segment, start int64, d
 	}
 }
 
-func (logTable) Name(segment int64) string {
+func (*logTable) Name(segment int64) string {
 	return fmt.Sprintf("segment %d of the table weft_wal", segment)
 }

@@ -1,12 +1,15 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/storeserver"
@@ -56,6 +59,9 @@ func TestLogTable(t *testing.T) {
 	must(t, errors.Join(log.Replace(ctx, 1, []byte("d")), log.Replace(ctx, 2, nil)))
 	holds("d")
 
+	if err := log.Append(ctx, 3, 0, []byte("x")); !errors.Is(err, wal.ErrLost) {
+		t.Errorf("without a marker nothing vouches for a removed row, but got %v", err)
+	}
 	for n := range int64(20) { // four rows fill a page
 		must(t, log.Append(ctx, 3, n, []byte(strings.Repeat("x", 1800))))
 	}
@@ -66,7 +72,7 @@ func TestLogTable(t *testing.T) {
 		pages[2*8192+4000]++
 		must(t, os.WriteFile(filepath.Join(dir, path), pages, 0o600))
 	})
-	if err := log.Append(ctx, 4, 0, []byte("y")); !errors.Is(err, wal.ErrMayHaveLost) || log.Append(ctx, 4, 0, []byte("y")) != nil {
+	if err := log.Append(ctx, 4, 0, []byte("y")); !errors.Is(err, wal.ErrRestarted) || log.Append(ctx, 4, 0, []byte("y")) != nil {
 		t.Errorf("after a restart, got %v", err)
 	}
 	must(t, wal.Rehearse(ctx, wal.HomeOf(b).Segments, "id"))
@@ -91,4 +97,49 @@ func TestLogTable(t *testing.T) {
 		}
 	}
 	holds("d")
+}
+
+func TestLogTableTellsARestartFromALoss(t *testing.T) {
+	server, ctx := storeserver.Postgres(t), t.Context()
+	b, err := try(t, Create, server.URL("postgres")+"&pool_max_conns=3")
+	must(t, err)
+	_, err = b.Put(ctx, "archive", []byte(`{"holder":{"token":"first"}}`), "")
+	log := wal.HomeUnder(b, "first").Segments
+	must(t, errors.Join(err, log.Prepare(ctx), log.Replace(ctx, 0, []byte("open"))))
+	var segment int64
+	appends := func(want error) {
+		t.Helper()
+		segment++
+		if err := log.Append(ctx, segment, 0, []byte("a")); !errors.Is(err, want) {
+			t.Fatalf("got %v, want %v", err, want)
+		}
+	}
+	trim := func() { must(t, log.Replace(ctx, segment, nil)) }
+	restore := func() { must(t, server.Exec(ctx, `DELETE FROM weft_wal; INSERT INTO weft_wal TABLE dump`)) }
+	appends(nil)
+	trim()
+	server.Restart(t, func(string) {})
+	appends(wal.ErrRestarted)
+	must(t, server.Exec(ctx, `CREATE TABLE dump AS TABLE weft_wal`))
+	for _, steps := range [][]func(){{restore}, {trim, restore}, {restore, trim}} {
+		appends(nil)
+		for _, step := range steps {
+			step()
+		}
+		appends(wal.ErrLost)
+	}
+
+	t.Run("a commit does not wait behind other statements", func(t *testing.T) {
+		busy, stop := context.WithCancel(ctx)
+		var others sync.WaitGroup
+		defer others.Wait()
+		defer stop()
+		for range 50 {
+			others.Go(func() { _, _ = b.run(busy, statement{sql: `SELECT pg_sleep(60)::text`}) })
+		}
+		poll.Until(t, "the statements to begin", func() bool { return b.pool.Stat().AcquiredConns() >= 2 })
+		soon, cancel := context.WithTimeout(ctx, 20*time.Second)
+		defer cancel()
+		must(t, log.Append(soon, segment, 1, []byte("b")))
+	})
 }

@@ -45,13 +45,10 @@ func openArchive(ctx context.Context, url string) (a *archive.Archive, close fun
 	return a, close, nil
 }
 
-// mentionWAL is for a command that reads a room's history, which gets the changes in the log only when a node saves them.
+// mentionWAL warns if the archive's node has a write-ahead log that this command cannot find.
 func mentionWAL(ctx context.Context, a *archive.Archive, to io.Writer) {
-	if tails, err := wal.Read(ctx, wal.HomeOf(a).Segments); err != nil {
-		fmt.Fprintf(to, "weft: %s\n", cli.OneLine(err))
-	} else if len(tails.Rooms()) > 0 {
-		fmt.Fprintf(to, "weft: the latest changes of some rooms (%d) are only in the write-ahead log, and are left out; "+
-			"if the node has crashed, start it first\n", len(tails.Rooms()))
+	if err := wal.HomeOf(a).CheckLast(ctx, nil); err != nil {
+		fmt.Fprintf(to, "weft: %s; run this command where the node runs, or stop the node cleanly first\n", cli.OneLine(err))
 	}
 }
 

@@ -169,6 +169,9 @@ func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, 
 	if err != nil {
 		return false, nil, errors.New("the URL is invalid")
 	}
+	if o.server.Key != "" { // with one port, the details need a key
+		r.Header.Set("Authorization", "Bearer "+o.server.Key)
+	}
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return false, nil, errors.New("the server does not answer")

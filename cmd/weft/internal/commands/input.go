@@ -1,12 +1,18 @@
 package commands
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store"
 )
 
 // maxInput is the size limit for a file sent to a server.
@@ -45,4 +51,53 @@ func withField(err error) error {
 		return fmt.Errorf("%w, at %q", err, settings.Truncate(at.Field, 200))
 	}
 	return err
+}
+
+// readDocument reads a file to restore from. It rejects a file without a document, or that of a deleted room, which
+// would delete everything.
+func readDocument(ctx context.Context, name string) (s *room.Snapshot, err error) {
+	if inDataFolder(name) {
+		s, err = readWithLog(ctx, name)
+	} else {
+		s, err = readRoomFile(name)
+	}
+	if err == nil && (s.Deleted() || s.OnlyBans()) {
+		return nil, notADocument(name, errors.New("its room was deleted or never existed: use an earlier export"))
+	}
+	return s, err
+}
+
+func readRoomFile(name string) (*room.Snapshot, error) {
+	text, err := readInput(name)
+	if err != nil {
+		return nil, err
+	}
+	s, err := roomfile.Parse(text)
+	if err != nil {
+		return nil, notADocument(name, err)
+	}
+	return s, nil
+}
+
+func readWithLog(ctx context.Context, name string) (*room.Snapshot, error) {
+	file, err := store.OpenRoomFile(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close() //nolint:errcheck // it was only read
+	s, err := file.LoadStored(ctx, file.Rooms()[0])
+	return s, withField(err)
+}
+
+func notADocument(name string, why error) error {
+	return fmt.Errorf("%s is not a valid room document: %w", inputName(name), withField(why))
+}
+
+// inDataFolder reports whether a path names a room in a folder that has a write-ahead log, which may have later changes.
+func inDataFolder(path string) bool {
+	has := func(name string) bool {
+		_, err := os.Stat(filepath.Join(filepath.Dir(path), name))
+		return err == nil
+	}
+	return filepath.Ext(path) == ".json" && (has(wal.FolderName) || has(wal.PlaceName))
 }

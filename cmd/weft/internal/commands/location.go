@@ -23,6 +23,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
@@ -224,6 +225,7 @@ func (p *place) source(ctx context.Context, stderr io.Writer) (from transfer.Sou
 		if err != nil {
 			return from, nil, err
 		}
+		mentionWAL(ctx, a, stderr)
 		return transfer.FromArchive(a), func() error { closeArchive(); return nil }, nil
 	}
 	at, close, err := p.rooms(ctx, false, stderr)
@@ -259,8 +261,19 @@ func (p *place) sourceAt(ctx context.Context, e pastState, out io.Writer) (from 
 		return from, nil, err
 	}
 	mentionWAL(ctx, a, out)
+	tails, err := wal.Read(ctx, wal.HomeOf(a).Last(ctx))
+	if err != nil {
+		closeArchive()
+		return from, nil, err
+	}
 	from.Exporter = exportFunc(func(ctx context.Context, id string) (*room.Snapshot, error) {
-		s, err := a.DocumentAt(ctx, id, e.moment(), nil)
+		view, _, err := a.Preview(ctx, tails, id)
+		if errors.Is(err, room.ErrBadSnapshot) { // an earlier moment may still be intact
+			view = a
+		} else if err != nil {
+			return nil, err
+		}
+		s, err := view.DocumentAt(ctx, id, e.moment(), nil)
 		if err != nil {
 			return nil, err
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
-	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -23,7 +22,6 @@ type ownStorage interface {
 
 // manage opens the rooms of a storage, after it has saved the changes that a crash has left in the write-ahead log.
 func manage(ctx context.Context, s ownStorage, closeStorage func(context.Context) error, ruled *room.Rules, stderr io.Writer) (to transfer.Destination, close func() error) {
-	restoreMarker := wal.KeepWhole(ctx, wal.HomeOf(s).Segments)
 	var level slog.LevelVar
 	level.Set(slog.LevelWarn)
 	log := slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: &level}))
@@ -39,7 +37,7 @@ func manage(ctx context.Context, s ownStorage, closeStorage func(context.Context
 		if err != nil {
 			s.NotAllSaved()
 		}
-		return errors.Join(err, restoreMarker(ctx), closeStorage(ctx))
+		return errors.Join(err, closeStorage(ctx))
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
-	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
@@ -124,7 +123,7 @@ func (p program) imports() cli.Command {
 
 // openImport opens a folder of rooms, or the file of one room.
 func openImport(path string, stderr io.Writer) (from transfer.Source, close func() error, err error) {
-	if info, err := os.Stat(path); err != nil || info.IsDir() {
+	if info, err := os.Stat(path); err == nil && info.IsDir() || err != nil && !inDataFolder(path) {
 		return openSource(path, stderr)
 	}
 	file, err := store.OpenRoomFile(path)
@@ -172,13 +171,9 @@ func (p program) restore() cli.Command {
 		case file == "":
 			return settings.Misused("one of these is required: --at MOMENT, --version NAME or --file FILE")
 		}
-		text, err := readInput(file)
+		s, err := readDocument(ctx, file)
 		if err != nil {
 			return err
-		}
-		s, err := readDocument(text)
-		if err != nil {
-			return fmt.Errorf("%s is not a valid room document: %w", inputName(file), withField(err))
 		}
 		at, close, err := to.destination(ctx, dryRun, p.Stderr)
 		if err != nil {
@@ -208,16 +203,6 @@ func (p program) restore() cli.Command {
 		}
 		return err
 	}}
-}
-
-// readDocument parses a file to restore from. It rejects a file without a document, or that of a
-// deleted room, which would delete everything.
-func readDocument(text []byte) (*room.Snapshot, error) {
-	s, err := roomfile.Parse(text)
-	if err == nil && (s.Deleted() || s.OnlyBans()) {
-		return nil, errors.New("its room was deleted or never existed: use an earlier export")
-	}
-	return s, err
 }
 
 func (p program) undoRenames() cli.Command {

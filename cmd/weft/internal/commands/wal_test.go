@@ -65,7 +65,8 @@ func TestCrashedFolderArchive(t *testing.T) {
 	t.Parallel()
 	dir := crashedFolder(t, "--archive-url", "--archive-interval", "1h")
 	exportsLoggedRoom(t, "--archive-url", dir)
-	contains(t, exits(t, 0, "archive", "copy", "--archive-url", dir, "--to", t.TempDir()), "only in the write-ahead log")
+	exportsLoggedRoom(t, "--archive-url", dir, "--at", "1", "board")
+	contains(t, exits(t, 0, "archive", "verify", "--archive-url", dir), "rooms: 2")
 	contains(t, exits(t, 1, "import", roomFile(t, "board", "other"), "--archive-url", dir, "--dry-run"), "already exists")
 	t.Run("a cluster takes it over", func(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(dir, ".weft.wal/wal-aside-00000000000000000001.wal"), []byte(filesText(dir, ".weft.wal/*.wal")), 0o600))
@@ -78,11 +79,15 @@ func TestCrashedFolderArchive(t *testing.T) {
 	})
 }
 
-func TestCommandLeavesAWholeLogWhole(t *testing.T) {
+func TestCommandBetweenTwoStartsCausesNoWarningAboutTheLog(t *testing.T) {
 	dir := t.TempDir()
 	stops(t, weft.Launch(t, nil, "--dev", "--data-dir", dir).Ready(t))
-	exits(t, 0, "import", roomFile(t, "board", "new"), "--data-dir", dir)
-	contains(t, filesText(dir, ".weft.wal/wal-whole"), "closed")
+	said := exits(t, 0, "import", roomFile(t, "board", "new"), "--data-dir", dir)
+	s := weft.Launch(t, nil, "--dev", "--data-dir", dir).Ready(t)
+	stops(t, s)
+	if said += s.Log.String(); strings.Contains(said, "write-ahead") {
+		t.Error(said)
+	}
 }
 
 func TestLogOfAnotherDataFolderIsRefused(t *testing.T) {
@@ -93,4 +98,77 @@ func TestLogOfAnotherDataFolderIsRefused(t *testing.T) {
 	stops(t, s)
 	exportsLoggedRoom(t, "--data-dir", dir)
 	contains(t, refuses(t, "--data-dir", t.TempDir(), "--wal", crashed), "another archive or data folder")
+}
+
+func TestCopiesOfARunningArchiveHaveItsLog(t *testing.T) {
+	for _, place := range []string{"auto", t.TempDir()} {
+		dir, backup := t.TempDir(), t.TempDir()
+		copies := func(text string) {
+			t.Helper()
+			out := t.TempDir()
+			exits(t, 0, "archive", "copy", "--archive-url", dir, "--to", backup)
+			exits(t, 0, "archive", "verify", "--archive-url", backup)
+			exits(t, 0, "export", "--archive-url", backup, "--dir", out)
+			contains(t, filesText(out, "board.json"), text)
+		}
+		for life := range 2 {
+			s := weft.Launch(t, nil, "--dev", "--archive-url", dir, "--archive-interval", "1h", "--wal", place).Ready(t)
+			text := fmt.Sprint("life ", life)
+			note(t, s, "board", text)
+			copies(text)
+			copies(text)
+			note(t, s, "board", text+" again")
+			copies(text + " again")
+			stops(t, s)
+			copies(text + " again")
+		}
+	}
+}
+
+func TestVerifyNamesADamagedLog(t *testing.T) {
+	dir := crashedFolder(t, "--archive-url", "--archive-interval", "1h")
+	segment := filepath.Join(dir, ".weft.wal", "wal-00000000000000000001.wal")
+	must(t, os.WriteFile(segment, []byte(strings.Replace(filesText(segment, ""), "logged", "rotten", 1)), 0o600))
+	contains(t, exits(t, 1, "archive", "verify", "--archive-url", dir), "write-ahead log is damaged")
+}
+
+func TestRestoreFromAFileReadsTheLogBesideIt(t *testing.T) {
+	live, backup := t.TempDir(), t.TempDir()
+	exits(t, 0, "import", roomFile(t, "board", "saved"), "--data-dir", live)
+	s := weft.Launch(t, nil, "--dev", "--data-dir", live).Ready(t)
+	note(t, s, "board", "logged")
+	must(t, os.CopyFS(backup, os.DirFS(live)))
+	for _, from := range []string{backup, crashedFolder(t, "--data-dir")} { // the second has no file of the room yet
+		to := t.TempDir()
+		exits(t, 0, "restore", "board", "--file", filepath.Join(from, "board.json"), "--data-dir", to)
+		contains(t, filesText(to, "board.json"), "logged")
+	}
+}
+
+func TestLogInAFolderOfItsOwnIsFoundOrMissed(t *testing.T) {
+	root, crashed := t.TempDir(), t.TempDir()
+	dir := filepath.Join(root, "data")
+	s := weft.Launch(t, nil, "--dev", "--data-dir", dir, "--wal", filepath.Join(root, "log")).Ready(t)
+	note(t, s, "board", "logged")
+	must(t, os.CopyFS(crashed, os.DirFS(root)))
+	stops(t, s)
+	must(t, os.RemoveAll(root))
+	must(t, os.CopyFS(root, os.DirFS(crashed)))
+
+	withoutOwn := crashedFolder(t, "--data-dir")
+	must(t, os.RemoveAll(filepath.Join(withoutOwn, ".weft.wal")))
+	for _, copied := range []string{filepath.Join(crashed, "data"), withoutOwn} {
+		s = weft.Launch(t, nil, "--dev", "--data-dir", copied).Ready(t)
+		stops(t, s)
+		contains(t, s.Log.String(), "its write-ahead log is missing")
+	}
+	exportsLoggedRoom(t, "--data-dir", dir)
+	s = weft.Launch(t, nil, "--dev", "--data-dir", dir).Ready(t)
+	shows(t, s, "/v1/rooms/board/document", "logged")
+	stops(t, s)
+	contains(t, s.Log.String(), "does not continue")
+}
+
+func TestDoctorSaysThatTheLogIsSlow(t *testing.T) {
+	contains(t, doctorOf(t, map[string]string{"/readyz": "ok\nwal: slow: a change has waited 3s"}), "WARNING wal: the write-ahead log is slow", "check its disk")
 }

@@ -55,6 +55,8 @@ func (c Config) server(ctx context.Context) (all []Finding) {
 			f = bad("archive", level, "", text)
 		} else if ok {
 			f = Finding{Check: "archiving", Level: level, Text: text, Todo: "keep the nodes running until the archive has caught up"}
+		} else if text, ok := strings.CutPrefix(note, "wal: "); ok {
+			f = Finding{Check: "wal", Level: level, Text: "the write-ahead log is " + text, Todo: "check its disk or database; see docs/storage.md#when-the-log-has-a-problem"}
 		}
 		all = append(all, f)
 	}

@@ -61,6 +61,7 @@ func (s *server) newLocalRooms(ctx context.Context) (*localRooms, error) {
 	if config.Timings, err = wsconn.NewRoomTimings(s.metrics); err != nil {
 		return nil, errors.Join(err, storage.close())
 	}
+	config.Timings.WALSync = s.timeWAL()
 	var hooks *localWebhooks
 	if o.Webhooks.Wanted() {
 		if hooks, err = s.openWebhooks(); err != nil {

@@ -3,11 +3,13 @@ package server
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/histogram"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
@@ -40,6 +42,16 @@ func (s *server) openWAL(ctx context.Context, rooms *room.Manager) error {
 	return s.withinStart(ctx, rooms.OpenWAL)
 }
 
+// timeWAL returns the metric of the log's syncs, or nil without a log.
+func (s *server) timeWAL() room.Observer {
+	if s.settings.Rooms.WAL == "" {
+		return nil
+	}
+	syncs := prometheus.NewHistogram(histogram.Seconds("weft_wal_sync_seconds", "How long the syncs or commits of the write-ahead log took."))
+	s.metrics.MustRegister(syncs)
+	return syncs
+}
+
 // watchWAL adds the log's metrics and troubles. A failing log is no reason to send clients away from the only node.
 func (s *server) watchWAL(stats func() room.Stats) {
 	if s.settings.Rooms.WAL == "" {
@@ -48,11 +60,16 @@ func (s *server) watchWAL(stats func() room.Stats) {
 	s.metrics.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weft_wal_bytes", Help: "Size of the write-ahead log."},
 			func() float64 { return float64(stats().WALBytes) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weft_wal_lag_seconds", Help: "Age of the oldest change that the write-ahead log has not synced or committed."},
+			func() float64 { return stats().WALLag.Seconds() }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "weft_wal_failures_total", Help: "Failed writes and syncs of the write-ahead log."},
 			func() float64 { return float64(stats().WALFailures) }))
 	s.health.mention("wal", func() []string {
-		if err := stats().WALErr; err != nil {
-			return []string{"wal: failing: " + cli.OneLine(err)}
+		switch now := stats(); {
+		case now.WALErr != nil:
+			return []string{"wal: failing: " + cli.OneLine(now.WALErr)}
+		case now.WALSlow > 0:
+			return []string{"wal: slow: a change has waited " + now.WALSlow.Round(100*time.Millisecond).String() + " to become durable"}
 		}
 		return nil
 	})

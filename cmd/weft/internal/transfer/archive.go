@@ -34,7 +34,7 @@ type archiveLog struct {
 
 // tails reads the log once, and before any room: a running node removes changes from the log as it saves them.
 func (a archived) tails(ctx context.Context) (*wal.Tails, error) {
-	a.log.once.Do(func() { a.log.tails, a.log.err = wal.Read(ctx, wal.HomeOf(a.archive).Segments) })
+	a.log.once.Do(func() { a.log.tails, a.log.err = wal.Read(ctx, wal.HomeOf(a.archive).Last(ctx)) })
 	return a.log.tails, a.log.err
 }
 
@@ -60,10 +60,11 @@ func (a archived) Export(ctx context.Context, id string) (*room.Snapshot, error)
 	if err != nil {
 		return nil, err
 	}
-	if s = tails.Replay(id, s, false).Snapshot; s == nil {
+	r, err := tails.Replay(ctx, id, s, false)
+	if err == nil && r.Snapshot == nil {
 		return nil, room.ErrNoRoom
 	}
-	return s, nil
+	return r.Snapshot, err
 }
 
 func (a archived) Memos(ctx context.Context, _ string) (map[string]string, string, error) {

@@ -49,7 +49,7 @@ func expireAll(o *Owner) *Owner {
 func problems(s *Site, to *Site, o backup.Options) map[string]error {
 	s.T.Helper()
 	all := map[string]error{}
-	err := backup.Copy(s.T.Context(), s.Store, to.Store, o, func(p backup.Progress) {
+	err := backup.Copy(s.T.Context(), s.Store, to.Store, backup.Log{}, o, func(p backup.Progress) {
 		if p.Err != nil {
 			all[p.Room] = p.Err
 		}
@@ -318,7 +318,7 @@ func TestDataWithoutAHeadIsReported(t *testing.T) {
 		s.Owner("r", nil).Edit("a").Write()
 		head := s.Body(format.HeadKey("r"))
 		s.Set(format.HeadKey("r"), nil)
-		FailsWith(t, backup.Verify(t.Context(), s.Store, nil), room.ErrBadSnapshot, format.DataPrefix("r"))
+		FailsWith(t, backup.Verify(t.Context(), s.Store, backup.Log{}, nil), room.ErrBadSnapshot, format.DataPrefix("r"))
 		FailsWith(t, problems(s, target, backup.Options{})[""], room.ErrBadSnapshot, format.DataPrefix("r"))
 		Equals(t, "objects", len(target.Open().Keys("data/")), 1)
 
@@ -328,7 +328,7 @@ func TestDataWithoutAHeadIsReported(t *testing.T) {
 }
 
 func tryCopy(s *Site, to *Site) (last backup.Progress, err error) {
-	err = backup.Copy(s.T.Context(), s.Store, to.Store, backup.Options{}, func(p backup.Progress) { last = p })
+	err = backup.Copy(s.T.Context(), s.Store, to.Store, backup.Log{}, backup.Options{}, func(p backup.Progress) { last = p })
 	return last, err
 }
 
@@ -418,7 +418,7 @@ func TestVerifyNamesEverythingThatIsDamaged(t *testing.T) {
 		s.Owner(id, nil).Edit("a").Write().Edit("b").Final().Edit("c").Final().Edit("d").Write()
 	}
 	var last backup.Progress
-	Succeeds(t, backup.Verify(t.Context(), s.Store, func(p backup.Progress) { last = p }))
+	Succeeds(t, backup.Verify(t.Context(), s.Store, backup.Log{}, func(p backup.Progress) { last = p }))
 	last.Room = ""
 	Equals(t, "totals", last, backup.Progress{Rooms: 3, Objects: len(s.Keys("")) - 1, Bytes: int64(s.Bytes() - len(s.Body("archive")))})
 
@@ -438,7 +438,7 @@ func TestVerifyNamesEverythingThatIsDamaged(t *testing.T) {
 	}
 	want["wrong"] = []string{format.DataPrefix("wrong") + s.Head("wrong").Snapshots[1].Name}
 	got := map[string]error{}
-	FailsWith(t, backup.Verify(t.Context(), s.Store, func(p backup.Progress) { got[p.Room] = p.Err }), room.ErrBadSnapshot, "4 problems")
+	FailsWith(t, backup.Verify(t.Context(), s.Store, backup.Log{}, func(p backup.Progress) { got[p.Room] = p.Err }), room.ErrBadSnapshot, "4 problems")
 	for id, keys := range want {
 		FailsWith(t, got[id], room.ErrBadSnapshot, keys...)
 	}

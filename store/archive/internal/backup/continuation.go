@@ -14,7 +14,7 @@ import (
 // describeLoss names the data that the target's head old has and the source's expanded head h has lost. It returns ""
 // if h is a continuation of old, meaning that edits, deletions, erasures and thinning can have led from old to h.
 // Higher sequence numbers do not prove that, because a room reuses numbers after a rollback.
-func (c *copier) describeLoss(ctx context.Context, id string, h, old *format.Head) (what string, err error) {
+func (c headCopier) describeLoss(ctx context.Context, id string, h, old *format.Head) (what string, err error) {
 	switch {
 	case h.Erased < old.Erased:
 		return "an erasure", nil
@@ -40,7 +40,7 @@ func (c *copier) describeLoss(ctx context.Context, id string, h, old *format.Hea
 
 // hasNewGap reports whether the source has a gap in place of a change that the target has, as after a repair
 // without the backup.
-func (c *copier) hasNewGap(ctx context.Context, id string, h, old *format.Head) (bool, error) {
+func (c headCopier) hasNewGap(ctx context.Context, id string, h, old *format.Head) (bool, error) {
 	old, err := c.to.Expand(ctx, id, old)
 	if err != nil {
 		return false, objects.IgnoreDamage(err)
@@ -83,7 +83,7 @@ func countGaps(changes []room.Change) (n int) {
 }
 
 // hasLastChange reports whether the source's history includes the target's last change.
-func (c *copier) hasLastChange(ctx context.Context, id string, h, old *format.Head) (bool, error) {
+func (c headCopier) hasLastChange(ctx context.Context, id string, h, old *format.Head) (bool, error) {
 	switch {
 	case h.Seq < old.Seq:
 		return false, nil

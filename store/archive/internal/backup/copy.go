@@ -35,7 +35,7 @@ var (
 
 // Copy brings target, which must be empty or an unused earlier copy, up to date with st, and sets target.ID. It reports
 // each problem and continues. report may be nil.
-func Copy(ctx context.Context, st, target *rooms.Store, o Options, report func(Progress)) error {
+func Copy(ctx context.Context, st, target *rooms.Store, log Log, o Options, report func(Progress)) error {
 	target.ID = st.ID
 	source, _, err := st.ReadLeaseRecord(ctx)
 	if err != nil {
@@ -44,7 +44,8 @@ func Copy(ctx context.Context, st, target *rooms.Store, o Options, report func(P
 	if err := prepareTarget(ctx, target); err != nil {
 		return err
 	}
-	c := &copier{Options: o, from: st, to: target, walk: walk{report: report}}
+	c := &copier{Options: o, from: st, to: target, log: log, walk: walk{report: report}}
+	c.problem(log.Err)
 	if err := c.copyRooms(ctx); err != nil {
 		return err
 	}
@@ -61,21 +62,26 @@ type copier struct {
 	Options
 	walk
 	from, to *rooms.Store
+	log      Log
 	failed   atomic.Bool // a request has failed, so the target may be incomplete
 }
 
 // trackFailure returns err, and remembers whether err may have left the target incomplete.
 func (c *copier) trackFailure(err error) error {
-	if err != nil && !errors.Is(err, errCopiedDamage) && !errors.Is(err, ErrKept) {
+	if err != nil && !errors.Is(err, errCopiedDamage) && !errors.Is(err, ErrKept) && !errors.Is(err, errNotReplayed) {
 		c.failed.Store(true)
 	}
 	return err
 }
 
-// copyRooms visits the rooms of the source, and then the rooms that only the target has.
+// copyRooms visits the rooms of the log, the other rooms of the source, and then the rooms that only the target has.
 func (c *copier) copyRooms(ctx context.Context) error {
 	headless, err := c.from.DataFolders(ctx)
 	if err != nil {
+		return err
+	}
+	copyRoom := func(id string, p *Progress) error { return c.trackFailure(c.copyRoom(ctx, id, p)) }
+	if err := c.eachRoom(ctx, c.log.keys(), copyRoom); err != nil {
 		return err
 	}
 	inSource := map[string]bool{}
@@ -87,7 +93,7 @@ func (c *copier) copyRooms(ctx context.Context) error {
 			inSource[key] = true
 		}
 		headless.DropHeads(keys)
-		return c.eachRoom(ctx, keys, func(id string, p *Progress) error { return c.trackFailure(c.copyRoom(ctx, id, p)) })
+		return c.eachRoom(ctx, c.log.others(keys), copyRoom)
 	})
 	if err != nil {
 		return err
@@ -95,7 +101,7 @@ func (c *copier) copyRooms(ctx context.Context) error {
 	err = c.to.EachPage(ctx, format.HeadsPrefix, func(keys []string) error {
 		keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return inSource[key] })
 		headless.DropHeads(keys)
-		return c.eachRoom(ctx, keys, func(id string, p *Progress) error { return c.trackFailure(c.copyRoom(ctx, id, p)) })
+		return c.eachRoom(ctx, c.log.others(keys), copyRoom)
 	})
 	if err != nil {
 		return err

@@ -15,7 +15,10 @@ import (
 // copyRoom brings one room of the target up to date, unless the target would lose data.
 func (c *copier) copyRoom(ctx context.Context, id string, p *Progress) error {
 	found := false
-	err := c.from.WithHead(ctx, id, func(h *format.Head) error { found = true; return c.copyHead(ctx, id, h, p) })
+	err := c.log.withHead(ctx, c.from, id, func(view *rooms.Store, h *format.Head) error {
+		found = true
+		return headCopier{c.Options, view, c.to}.copyHead(ctx, id, h, p)
+	})
 	switch {
 	case err == nil && !found && slices.Contains(c.Replace, id):
 		existing, err := c.to.ListData(ctx, id)
@@ -27,6 +30,9 @@ func (c *copier) copyRoom(ctx context.Context, id string, p *Progress) error {
 		}
 		return c.to.Remove(ctx, []string{format.HeadKey(id)})
 	case err == nil && !found:
+		if old, err := c.to.ReadHead(ctx, id); old == nil && err == nil && c.log.has(id) { // its changes have left nothing to store
+			return nil
+		}
 		return errLost("this room")
 	case !objects.IsDamage(err) || errors.Is(err, errCopiedDamage):
 		return err
@@ -52,9 +58,15 @@ func errLost(what string) error {
 		"if the room is now as it should be, `--replace ROOM` gives up what only the backup has", what, ErrKept)
 }
 
+// headCopier copies an intact room from the source, or from a preview of it.
+type headCopier struct {
+	Options
+	from, to *rooms.Store
+}
+
 // copyHead copies a room's objects, then its head, and then deletes the target's unreferenced objects. In this order,
 // an interrupted copy leaves the room readable.
-func (c *copier) copyHead(ctx context.Context, id string, h *format.Head, p *Progress) error {
+func (c headCopier) copyHead(ctx context.Context, id string, h *format.Head, p *Progress) error {
 	old, err := c.to.ReadHead(ctx, id)
 	if err != nil && !objects.IsDamage(err) {
 		return err
@@ -107,7 +119,7 @@ func (c *copier) copyHead(ctx context.Context, id string, h *format.Head, p *Pro
 }
 
 // references reports whether a head of the target, which may be nil, is known to reference an object.
-func (c *copier) references(ctx context.Context, id string, old *format.Head, o format.Object) bool {
+func (c headCopier) references(ctx context.Context, id string, old *format.Head, o format.Object) bool {
 	if old == nil {
 		return false
 	}
@@ -116,7 +128,7 @@ func (c *copier) references(ctx context.Context, id string, old *format.Head, o 
 }
 
 // copyObject ensures that the target has an intact object. listed says whether the key exists in the target.
-func (c *copier) copyObject(ctx context.Context, id string, o format.Object, listed bool, p *Progress) error {
+func (c headCopier) copyObject(ctx context.Context, id string, o format.Object, listed bool, p *Progress) error {
 	if listed && c.Quick {
 		return nil
 	} else if listed {

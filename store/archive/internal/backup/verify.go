@@ -17,8 +17,9 @@ import (
 
 // Verify reads every object, and checks that each snapshot plus the changes after it equals the next snapshot. It
 // reports each problem and continues. report may be nil.
-func Verify(ctx context.Context, st *rooms.Store, report func(Progress)) error {
+func Verify(ctx context.Context, st *rooms.Store, log Log, report func(Progress)) error {
 	w := &walk{report: report}
+	w.problem(log.Err)
 	_, err := st.Metadata(ctx)
 	w.problem(err)
 	err = st.EachKey(ctx, format.ErasedPrefix, func(key string) error {
@@ -34,11 +35,15 @@ func Verify(ctx context.Context, st *rooms.Store, report func(Progress)) error {
 	if err != nil {
 		return err
 	}
+	verify := func(id string, p *Progress) error {
+		return log.withHead(ctx, st, id, func(view *rooms.Store, h *format.Head) error { return verifyRoom(ctx, view, id, h, p) })
+	}
+	if err := w.eachRoom(ctx, log.keys(), verify); err != nil {
+		return err
+	}
 	err = st.EachPage(ctx, format.HeadsPrefix, func(keys []string) error {
 		headless.DropHeads(keys)
-		return w.eachRoom(ctx, keys, func(id string, p *Progress) error {
-			return st.WithHead(ctx, id, func(h *format.Head) error { return verifyRoom(ctx, st, id, h, p) })
-		})
+		return w.eachRoom(ctx, log.others(keys), verify)
 	})
 	if err == nil {
 		err = st.EachHeadless(ctx, headless, func(_ string, damage error) { w.problem(damage) })

@@ -29,6 +29,8 @@ type LeaseRecord struct {
 	// WentBack is the time at which a holder last detected a rollback of the store. A head that was saved before that
 	// time may lack changes that clients have seen.
 	WentBack int64 `json:"wentBack,omitempty"`
+	// Log is where the last single node kept its write-ahead log, or empty. Releases before 0.6 drop it.
+	Log string `json:"log,omitempty"`
 	// Unfinished is set until the first copy into the location has all rooms.
 	Unfinished bool   `json:"unfinished,omitempty"`
 	Write      string `json:"write"` // a random value, so that every write gets a new tag
@@ -52,6 +54,9 @@ func (rec *LeaseRecord) Token() string {
 	}
 	return rec.Holder.Token
 }
+
+// Settled reports whether the last holder is known to be a single node that has stopped cleanly.
+func (rec *LeaseRecord) Settled() bool { return rec.Holder.Kind == KindNode && rec.Holder.Token == "" }
 
 // EncodeMetadata encodes the metadata entries in the order of their names.
 func EncodeMetadata(entries map[string]string) (content []byte) {

@@ -57,6 +57,9 @@ func (l *Lease) tryAcquire(ctx context.Context, token string) (format.LeaseRecor
 			return rec, err
 		}
 	}
+	l.mu.Lock()
+	l.previous = rec
+	l.mu.Unlock()
 	if c.Cluster != nil {
 		rec.Cluster, rec.Holder, rec.ClusterToken = c.ClusterID, format.Holder{Kind: format.KindCluster}, token
 	} else if rec.Holder, err = l.nextHolder(ctx, rec.Holder, token); err != nil {
@@ -109,7 +112,6 @@ func (l *Lease) nextHolder(ctx context.Context, was format.Holder, token string)
 			"if that cluster has stopped for good, run `weft archive init --release`", l.config.Store.Location)
 	case was.Token != "":
 		l.config.Store.Log.Warn("the archive's previous node did not stop cleanly, and is fenced if it still runs; its write-ahead log, or else the pages, supply the changes that the archive lacks", "node", was.Name)
-		l.Fenced = true
 		next.Born = format.RandomName()
 	case was.Born == "": // the archive is new, released, or a copy
 		ids, err := l.config.Heads.IDs(ctx, room.ListOptions{Limit: 1})

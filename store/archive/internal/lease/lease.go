@@ -61,9 +61,6 @@ type Config struct {
 
 // Lease is a node's right to write the rooms, alone or as part of a cluster. It is safe for concurrent use.
 type Lease struct {
-	// Fenced means that a single node has taken the lease from a holder that did not answer.
-	Fenced bool
-
 	config Config
 	stop   context.CancelFunc
 	tasks  sync.WaitGroup
@@ -73,6 +70,7 @@ type Lease struct {
 
 	mu        sync.Mutex
 	record    format.LeaseRecord // the last record that named this node
+	previous  format.LeaseRecord // the record that this node replaced; zero if it joined its cluster's lease
 	confirmed time.Time          // when the read of that record began
 	lost      error              // why the lease is no longer held, or nil
 	highWater writeMark          // the latest write that was known at the last rollback check
@@ -103,6 +101,30 @@ func (l *Lease) State() (format.LeaseRecord, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.record, l.lost
+}
+
+// Previous returns the record of the holder before this one. It does no I/O.
+func (l *Lease) Previous() format.LeaseRecord {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.previous
+}
+
+// SetLog records where this node keeps its write-ahead log.
+func (l *Lease) SetLog(ctx context.Context, place string) error {
+	err := updateRecord(ctx, l.config.Store, func(rec *format.LeaseRecord, _ format.Tag) error {
+		if known, _ := l.State(); rec.Token() != known.Token() {
+			return ErrFenced
+		}
+		rec.Log = place
+		return nil
+	})
+	if err == nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.record.Log = place
+	}
+	return err
 }
 
 // announce publishes the token within the cluster, so that its other nodes recognize the lease as their own.
@@ -189,6 +211,7 @@ func (l *Lease) confirm(ctx context.Context, missed writeMark) error {
 		}
 		if older || missed.Saved > rec.WentBack {
 			rec.Cluster, rec.Holder, rec.ClusterToken = known.Cluster, known.Holder, known.ClusterToken
+			rec.Log = known.Log
 			rec.Term, rec.WentBack = max(rec.Term, known.Term)+1, max(room.Clock(time.Now()), missed.Saved, known.WentBack+1)
 			if err := l.config.Store.PutLeaseRecord(ctx, rec, tag); err != nil {
 				return err

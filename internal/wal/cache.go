@@ -1,0 +1,137 @@
+package wal
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/weftsync/weft/internal/flow"
+)
+
+const unbounded = math.MaxInt64
+
+// cache keeps the records of as many tails as fit a bound. A log may be larger than the node's memory, and reading
+// all of it again for each room would take too long.
+type cache struct {
+	// fixed once the log is read
+	limit     int64
+	scarce    bool                // the log exceeds the limit
+	reading   *flow.Semaphore     // held while a segment is in memory
+	replaying *semaphore.Weighted // see [Tails.reserve]
+
+	// guarded by Tails.mu
+	records map[string][]byte
+	size    int64
+}
+
+func newCache(limit int64) cache {
+	return cache{limit: limit, reading: flow.NewSemaphore(1), replaying: semaphore.NewWeighted(limit), records: map[string][]byte{}}
+}
+
+// offer keeps a record during the first reading, for as long as the whole log fits.
+func (c *cache) offer(r record) {
+	if c.scarce {
+		return
+	}
+	c.records[r.room] = append(c.records[r.room], r.raw...)
+	c.size += int64(len(r.raw))
+	if c.size > c.limit {
+		clear(c.records)
+		c.size = 0
+		c.scarce = true
+	}
+}
+
+func (c *cache) drop(room string) {
+	c.size -= int64(len(c.records[room]))
+	delete(c.records, room)
+}
+
+// reserve implements [Log.Reserve].
+func (t *Tails) reserve(ctx context.Context, room string) (release func(), err error) {
+	tail := t.of(room)
+	if tail == nil || !t.cache.scarce {
+		return nil, nil
+	}
+	bytes := min(2*tail.bytes, t.cache.limit) // a save makes a copy
+	if err := t.cache.replaying.Acquire(ctx, bytes); err != nil {
+		return nil, err
+	}
+	return func() { t.cache.replaying.Release(bytes) }, nil
+}
+
+// each visits the records of a tail in order. visit must copy what it keeps.
+func (t *Tails) each(ctx context.Context, of *tail, visit func(record)) error {
+	within := func(r record) {
+		if r.room == of.room && of.first <= r.seq && r.seq <= of.last {
+			visit(r)
+		}
+	}
+	if t.scanCached(of, within) {
+		return nil
+	}
+	if err := t.cache.reading.Acquire(ctx); err != nil {
+		return err
+	}
+	defer t.cache.reading.Release()
+	if t.scanCached(of, within) { // the reader before this one may have brought it along
+		return nil
+	}
+	next, segments := t.plan(of)
+	for _, number := range segments {
+		data, err := t.from.Read(ctx, number)
+		if err != nil {
+			return unreadable(err)
+		}
+		scan(data, func(r record) {
+			within(r)
+			if records, planned := next[r.room]; planned {
+				next[r.room] = append(records, r.raw...)
+			}
+		})
+	}
+	t.keep(next)
+	return nil
+}
+
+func (t *Tails) scanCached(of *tail, visit func(record)) bool {
+	t.mu.Lock()
+	records, cached := t.cache.records[of.room]
+	t.mu.Unlock()
+	scan(records, visit)
+	return cached
+}
+
+// plan chooses the rooms that fill the cache while a tail is read, in the order in which a node saves them. It returns
+// an empty buffer for each, and the segments to read.
+func (t *Tails) plan(wanted *tail) (next map[string][]byte, segments []int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	next = map[string][]byte{}
+	segments = slices.Clone(wanted.segments)
+	free := t.cache.limit - t.cache.size
+	for _, room := range slices.Sorted(maps.Keys(t.rooms)) {
+		tail := t.rooms[room]
+		if tail != wanted && tail.bytes <= free && t.cache.records[room] == nil {
+			next[room] = make([]byte, 0, tail.bytes)
+			segments = append(segments, tail.segments...)
+			free -= tail.bytes
+		}
+	}
+	slices.Sort(segments)
+	return next, slices.Compact(segments)
+}
+
+func (t *Tails) keep(read map[string][]byte) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for room, records := range read {
+		if t.rooms[room] != nil { // otherwise it has been saved meanwhile
+			t.cache.records[room] = records
+			t.cache.size += int64(len(records))
+		}
+	}
+}

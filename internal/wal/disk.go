@@ -1,0 +1,106 @@
+package wal
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/weftsync/weft/internal/flow"
+)
+
+const (
+	// syncAfter is how long a record in a folder waits for its sync, unless someone waits for that. It leaves the
+	// disk 60 ms of the 200 ms that a power cut may lose.
+	syncAfter = 140 * time.Millisecond
+	// slowWrite is far more than a copy into the page cache takes.
+	slowWrite = 10 * time.Millisecond
+)
+
+// writeToFolder fails only while another node has the folder. Other failures leave the records missed.
+func (l *Log) writeToFolder(ctx context.Context, b *batch) error {
+	began := time.Now()
+	err := l.folder.Append(ctx, b.segment.number, b.offset, b.data)
+	if errors.Is(err, errTaken) {
+		l.stalled.Store(true)
+		return err
+	}
+	l.stalled.Store(time.Since(began) > slowWrite)
+	if err != nil {
+		l.mu.Lock()
+		b.segment.size -= int64(len(b.data))
+		l.size -= int64(len(b.data))
+		l.mu.Unlock()
+		l.miss(ctx, b.rooms, b.upto, err)
+	}
+	if b.refused != nil {
+		l.miss(ctx, b.refused, b.upto, errFull)
+	}
+	return nil
+}
+
+// unlockAndAwaitWrite unlocks l.mu. If records have followed the sequence number before, it waits until a folder has
+// them, unless the disk stalls. A room then sends its messages at once, which costs much less than holding them back.
+func (l *Log) unlockAndAwaitWrite(before int64) {
+	last := l.seq
+	l.mu.Unlock()
+	if l.folder != nil && last > before {
+		_ = l.await(context.Background(), func() bool { return l.safe.Load() >= last || l.stalled.Load() }) // the log may be closed
+	}
+}
+
+// miss notes that a folder lacks records of some rooms. It removes the marker before any client hears of them.
+func (l *Log) miss(ctx context.Context, rooms []string, upto int64, why error) {
+	l.marking.Lock()
+	defer l.marking.Unlock()
+	l.mu.Lock()
+	for _, room := range rooms {
+		if l.unsaved[room] != 0 {
+			l.missed[room] = max(l.missed[room], upto)
+		}
+	}
+	l.failLocked(why)
+	wasMarked := l.marked
+	l.marked = false
+	l.mu.Unlock()
+	if wasMarked {
+		_ = l.folder.Replace(ctx, marker, nil) // rooms skip timestamps after a crash even if the marker stays
+	}
+}
+
+// syncAll syncs a folder whenever it has new records, until ctx ends.
+func (l *Log) syncAll(ctx context.Context) {
+	var took time.Duration // a record may have arrived at the start of the last sync
+	for flow.Until(ctx, l.written) && flow.Sleep(ctx, syncAfter-took, l.urgent) {
+		began := time.Now()
+		_ = l.sync(ctx) // the status has the error
+		took = time.Since(began)
+	}
+}
+
+// sync makes the records that a folder has survive a power cut.
+func (l *Log) sync(ctx context.Context) error {
+	l.mu.Lock()
+	upto := l.safe.Load()
+	l.lag.syncing = l.lag.unsynced
+	l.lag.unsynced = time.Time{}
+	l.mu.Unlock()
+	began := time.Now()
+	err := l.folder.sync()
+	l.observeSync(began)
+	if err != nil { // the system may have dropped any unsynced page, and a second sync would not say so
+		l.mu.Lock()
+		l.current = nil
+		rooms := slices.Collect(maps.Keys(l.unsaved))
+		last := l.seq
+		l.mu.Unlock()
+		l.miss(ctx, rooms, last, err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lag.syncing = time.Time{}
+	l.synced.Store(upto)
+	l.advanceLocked()
+	return err
+}

@@ -1,0 +1,110 @@
+package wal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/weftsync/weft/internal/flow"
+)
+
+const (
+	// watchEvery is the time between two looks at a busy log. A disk that begins to stall holds a room up for two at most.
+	watchEvery = 100 * time.Millisecond
+	// slowLag is the lag from which a log counts as slow, and slowFor is for how long it then does.
+	slowLag = 2 * time.Second
+	slowFor = 10 * time.Second
+	// stuckLag is the lag from which a log counts as failing.
+	stuckLag = 5 * time.Second
+)
+
+// Status describes a log.
+type Status struct {
+	Bytes, Failures int64
+	Lag             time.Duration // the age of the oldest record that a power cut would lose
+	Slow            time.Duration // the longest lag while the log is slow, or 0
+	Err             error         // why the log does not work now, or nil
+}
+
+// lag follows how long records take to become durable.
+type lag struct {
+	// syncing is the time of the oldest record in a folder's running sync, and unsynced that of the oldest record
+	// written since. They are zero if there is none.
+	syncing, unsynced time.Time
+
+	longest   time.Duration
+	slowUntil time.Time
+}
+
+// Status returns the log's status. It does not wait for a disk or a database.
+func (l *Log) Status() Status {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := Status{Bytes: l.size, Failures: l.failures, Lag: l.lagLocked(), Err: l.failure}
+	if time.Now().Before(l.lag.slowUntil) {
+		s.Slow = l.lag.longest
+	}
+	switch {
+	case s.Err != nil || s.Lag <= stuckLag:
+	case l.folder == nil:
+		s.Err = errors.New("the database does not commit")
+	default:
+		s.Err = errors.New("the disk does not finish a write or a sync")
+	}
+	return s
+}
+
+func (l *Log) lagLocked() time.Duration {
+	if oldest := cmp.Or(l.lag.syncing, l.lag.unsynced); !oldest.IsZero() {
+		return time.Since(oldest)
+	}
+	if len(l.batches) > 0 {
+		return time.Since(l.batches[0].began)
+	}
+	return 0
+}
+
+func (l *Log) observeSync(began time.Time) {
+	if l.config.Synced != nil {
+		l.config.Synced(time.Since(began).Seconds())
+	}
+}
+
+// watch looks at the log for as long as records are on their way, and warns if they are slow, until ctx ends.
+func (l *Log) watch(ctx context.Context) {
+	warning := "the write-ahead log is slow, and edits wait for it; check the database"
+	if l.folder != nil {
+		warning = "the write-ahead log is slow; edits may wait, and a power cut would lose more of them than usual; check the disk"
+	}
+	warnings := rate.Sometimes{Interval: time.Minute}
+	for flow.Until(ctx, l.busy) && flow.Sleep(ctx, watchEvery, nil) {
+		if lag := l.look(); lag >= slowLag {
+			warnings.Do(func() { l.config.Logger.Warn(warning, "by", lag.Round(watchEvery)) })
+		}
+	}
+}
+
+// look frees the rooms that wait for a stalled disk, and records and returns the lag.
+func (l *Log) look() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.folder != nil && len(l.batches) > 0 && time.Since(l.batches[0].began) >= watchEvery {
+		l.stalled.Store(true)
+		l.advanceLocked()
+	}
+	lag := l.lagLocked()
+	if lag > 0 {
+		flow.Wake(l.busy)
+	}
+	if lag >= slowLag {
+		if time.Now().After(l.lag.slowUntil) {
+			l.lag.longest = 0
+		}
+		l.lag.longest = max(l.lag.longest, lag)
+		l.lag.slowUntil = time.Now().Add(slowFor)
+	}
+	return lag
+}

@@ -1,0 +1,92 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/store/archive/internal/backup"
+	"github.com/weftsync/weft/store/archive/internal/format"
+	"github.com/weftsync/weft/store/archive/internal/rooms"
+)
+
+// Preview returns a read-only view of the archive in which a node has saved one room's changes in the write-ahead log.
+// lost says why the view lacks some of them. Weft's commands call it; other programs cannot.
+func (a *Archive) Preview(ctx context.Context, tails *wal.Tails, id string) (view *Archive, lost, err error) {
+	if !tails.Has(id) {
+		return a, nil, nil
+	}
+	stored, err := a.Load(ctx, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, err := tails.Replay(ctx, id, stored, false)
+	if err != nil || !r.Changed {
+		return a, r.Lost, err
+	}
+	store := *a.store.Store
+	store.Backend = &overlay{Backend: store.Backend, written: map[string]overlaid{}}
+	view = new(*a)
+	view.store = &rooms.Store{Store: &store}
+	view.checker = newChecker()
+	u := updateOf(r)
+	u.preview = true
+	err = view.Writer(id).attempt(ctx, u, extend)
+	if _, saved := errors.AsType[*AheadError](err); saved { // a running node was faster
+		return a, nil, nil
+	}
+	return view, r.Lost, err
+}
+
+// readLog reads the write-ahead log for a pass through all rooms.
+func (a *Archive) readLog(ctx context.Context) backup.Log {
+	rec, _, err := a.store.ReadLeaseRecord(ctx)
+	if err != nil {
+		return backup.Log{} // the pass fails for the same reason
+	}
+	tails, err := wal.Read(ctx, a.walHome("", rec).Last(ctx))
+	if err != nil {
+		return backup.Log{Err: err}
+	}
+	return backup.Log{Rooms: tails.Rooms(), Err: tails.Damage(), Preview: func(ctx context.Context, id string) (*rooms.Store, error, error) {
+		view, lost, err := a.Preview(ctx, tails, id)
+		if err != nil {
+			return nil, nil, err
+		}
+		return view.store, lost, nil
+	}}
+}
+
+// overlay keeps the objects of one write in memory, and reads all others from a backend that it never changes. It
+// lists only the backend's objects.
+type overlay struct {
+	Backend
+	mu      sync.Mutex
+	written map[string]overlaid
+}
+
+type overlaid struct {
+	body []byte
+	tag  Tag
+}
+
+func (o *overlay) Get(ctx context.Context, key string, most int64) ([]byte, Tag, error) {
+	o.mu.Lock()
+	object, found := o.written[key]
+	o.mu.Unlock()
+	if !found {
+		return o.Backend.Get(ctx, key, most)
+	}
+	return object.body, object.tag, nil
+}
+
+func (o *overlay) Put(_ context.Context, key string, body []byte, _ Tag) (Tag, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.written[key] = overlaid{slices.Clone(body), Tag(format.RandomName())}
+	return o.written[key].tag, nil
+}
+
+func (*overlay) Delete(context.Context, string) error { return nil }
