@@ -46,6 +46,21 @@ await test('storing resumes after a failure, with the edits from meanwhile and n
   assert.deepEqual((await joinedTab({ browser })).patches(), [{ [note]: { x: 5, y: 6 } }])
 })
 
+await test('a slow storage keeps no edit that the room has answered', async () => {
+  const browser = newBrowser()
+  const disk = await browser.disk()
+  const working = { ...disk }
+  const tab = await joinedTab({ browser })
+  let queue = new Promise<void>((resolve) => setTimeout(resolve, 1000))
+  disk.write = (writes) => (queue = queue.then(() => working.write(writes)))
+  disk.update = (key, decide) => (queue = queue.then(() => working.update(key, decide)))
+  await pass(500)
+  await tab.set(note, { x: 5 })
+  tab.ack(2)
+  await pass(2000)
+  assert.deepEqual(await disk.read('users/ada/board/edits/'), [])
+})
+
 await test('another tab sends the work of a hidden tab, each time that it is hidden', async () => {
   const browser = newBrowser()
   const first = await joinedTab({ browser })

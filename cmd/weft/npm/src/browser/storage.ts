@@ -156,13 +156,14 @@ export class Storage {
 
   /** Writes the confirmed document, and with it deletes the edits that are no longer pending. */
   async saveCopy(): Promise<void> {
-    const finished = () => [...this.#stored].filter(([edit]) => !edit.split && !this.pending.edits.includes(edit))
-    if (!this.copy.isBehind && finished().length === 0) return
+    // An edit that finishes later may have a write queued behind this transaction, which would bring it back.
+    const finished = [...this.#stored].filter(([edit]) => !edit.split && !this.pending.edits.includes(edit))
+    if (!this.copy.isBehind && finished.length === 0) return
     let writes: Writes = []
     await this.disk.update(`${this.copy.prefix}head`, (head) => {
       writes = this.copy.takeWrites(head as Head | undefined)
       writes.push([`${this.prefix}used`, this.copy.isKept ? Date.now() : undefined])
-      for (const [edit, old] of finished()) {
+      for (const [edit, old] of finished) {
         this.#retire(edit)
         writes.push([this.#keyOf(old)])
       }
