@@ -6,7 +6,6 @@ import (
 
 	"golang.org/x/net/html"
 	"golang.org/x/net/html/atom"
-	"golang.org/x/text/unicode/norm"
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
@@ -56,19 +55,21 @@ func anyString(value []byte, matches func(string) bool) bool {
 	}
 }
 
-// folded returns a text in one case and one normal form, with each run of white space as one space.
-func folded(text string) string {
-	return strings.Join(strings.Fields(strings.ToLower(strings.ToUpper(norm.NFC.String(text)))), " ")
-}
-
 // visible returns the text that a person sees of some HTML.
 func visible(source string) string {
 	var text []byte
+	afterBreak := false
 	for z := html.NewTokenizer(strings.NewReader(source)); z.Next() != html.ErrorToken; {
 		if token := z.Token(); token.Type == html.TextToken {
+			// The npm library marks the breaks with which it wraps a text, and such a break may lie within a Japanese word.
+			if afterBreak && strings.HasPrefix(token.Data, "\u200b") {
+				text = text[:len(text)-1]
+			}
 			text = append(text, token.Data...)
+			afterBreak = false
 		} else if breaksLine[token.DataAtom] {
 			text = append(text, ' ')
+			afterBreak = token.DataAtom == atom.Br
 		}
 	}
 	return string(text)

@@ -34,16 +34,17 @@ var rights = map[string]struct {
 	"deleteRoom":     {RoomsWrite, aboutRoom},
 	"copyRoom":       {RoomsWrite, aboutRoom}, // and needs the other room, too
 	"getDocument":    {RoomsRead, aboutRoom},
-	"patchDocument":  {RoomsWrite, aboutRoom},
-	"revertChanges":  {RoomsWrite, aboutRoom},
+	"patchDocument":  {RoomsEdit, aboutRoom},
+	"revertChanges":  {RoomsEdit, aboutRoom},
 	"saveVersion":    {RoomsWrite, aboutRoom},
 	"deleteVersion":  {RoomsWrite, aboutRoom},
 	"listVersions":   {RoomsRead, aboutRoom},
 	"listHistory":    {RoomsRead, aboutRoom},
 	"restoreRoom":    {RoomsWrite, aboutRoom},
 	"getChanges":     {RoomsRead, aboutRoom},
-	"putPresence":    {RoomsWrite, aboutRoom},
-	"deletePresence": {RoomsWrite, aboutRoom},
+	"getPresence":    {RoomsRead, aboutRoom},
+	"putPresence":    {RoomsEdit, aboutRoom},
+	"deletePresence": {RoomsEdit, aboutRoom},
 	"sendEvent":      {RoomsWrite, aboutRoom},
 
 	"listSessions":  {Sessions, aboutRoom},
@@ -94,7 +95,7 @@ var rights = map[string]struct {
 
 	"listEntities": {RoomsRead, aboutRoom},
 	"getEntity":    {RoomsRead, aboutRoom},
-	"deleteEntity": {RoomsWrite, aboutRoom},
+	"deleteEntity": {RoomsEdit, aboutRoom},
 
 	"getSchema": {anyScope, false},
 	"getMe":     {anyScope, false},
@@ -158,7 +159,10 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 				t.Errorf("%s is described with %s", o.OperationID, o.Description)
 			}
 			for _, scope := range Scopes {
-				if scope != may.scope {
+				if scope == RoomsWrite && may.scope == RoomsEdit {
+					is("a1", scope, 0)
+					is("b1", scope, http.StatusForbidden)
+				} else if scope != may.scope {
 					is("a1", scope, http.StatusForbidden)
 				}
 			}

@@ -88,6 +88,7 @@ type Narrow interface {
 const (
 	RoomsRead  = "rooms:read"
 	RoomsWrite = "rooms:write"
+	RoomsEdit  = "rooms:edit" // the part of RoomsWrite that changes documents and presence, and reverts the caller's own changes
 	Sessions   = "sessions"
 	Nodes      = "nodes"
 	Webhooks   = "webhooks"
@@ -95,7 +96,7 @@ const (
 )
 
 // Scopes lists all scopes.
-var Scopes = []string{RoomsRead, RoomsWrite, Sessions, Nodes, Webhooks, Admin}
+var Scopes = []string{RoomsRead, RoomsWrite, Sessions, Nodes, Webhooks, Admin, RoomsEdit}
 
 // everybody may do everything.
 type everybody struct{}

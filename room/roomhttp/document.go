@@ -33,9 +33,9 @@ func (a *api) documentOperations() []operation {
 			conditional: true, do: a.getDocument,
 		},
 		{
-			method: "PATCH", path: "/v1/rooms/{room}/document", id: "patchDocument", scope: RoomsWrite,
+			method: "PATCH", path: "/v1/rooms/{room}/document", id: "patchDocument", scope: RoomsEdit,
 			does:   "Applies one change to a document and broadcasts it to the room. Once the request is answered, the change is on disk or in Redis.",
-			params: conditionHeaders,
+			params: append([]*huma.Param{unchangedSinceParam}, conditionHeaders...),
 			takes:  types{"application/json": Change{}, jsonPatch: []Step{}},
 			status: http.StatusOK, gives: asJSON(changed{}),
 			errors:      []int{http.StatusNotFound, http.StatusConflict, http.StatusInsufficientStorage},
@@ -185,7 +185,11 @@ func (a *api) patchDocument(x *exchange) error {
 	var timestamp int64
 	err = a.conditionally(x, func(must *int64) (err error) {
 		w.If = must
-		timestamp, err = write()
+		if x.query(unchangedSince) != nil {
+			timestamp, err = x.writeIfUnchanged(&w, write)
+		} else {
+			timestamp, err = write()
+		}
 		return err
 	})
 	if err != nil {

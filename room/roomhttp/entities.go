@@ -45,7 +45,7 @@ func (a *api) entityOperations() []operation {
 			do: a.getEntity,
 		},
 		{
-			method: "DELETE", path: "/v1/rooms/{room}/entities/{entity}", id: "deleteEntity", scope: RoomsWrite,
+			method: "DELETE", path: "/v1/rooms/{room}/entities/{entity}", id: "deleteEntity", scope: RoomsEdit,
 			does:   "Deletes all components of an entity as one change. Other entities that refer to it stay as they are.",
 			params: append([]*huma.Param{query("clientId", "string", "The author that other clients see. Default: server.")}, conditionHeaders...),
 			status: http.StatusOK, gives: asJSON(changed{}), errors: []int{http.StatusNotFound},

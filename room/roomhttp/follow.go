@@ -17,6 +17,8 @@ import (
 // follower joins a room as a hidden, read-only client. It therefore receives what a reconnecting
 // client would, both on a single node and in a cluster.
 type follower struct {
+	wantsPresence bool
+
 	session room.Session
 	wake    chan struct{} // signals new frames or a close
 
@@ -32,22 +34,26 @@ const maxBehind = 8 << 20
 
 // follow joins a room and requests the changes after since. The caller must leave the session.
 func (a *api) follow(ctx context.Context, id string, since int64) (*follower, error) {
-	f := &follower{wake: make(chan struct{}, 1)}
+	f := new(follower)
+	return f, f.join(ctx, a.config.Host, id, since)
+}
+
+func (f *follower) join(ctx context.Context, host room.Host, id string, since int64) (err error) {
+	f.wake = make(chan struct{}, 1)
 	hidden := room.NewHiddenSessionID()
-	var err error
-	f.session, err = a.config.Host.Connect(ctx, id, room.ConnectOptions{
+	f.session, err = host.Connect(ctx, id, room.ConnectOptions{
 		ID: hidden, Socket: f, Client: hidden, Grant: room.Grant{Permission: room.ReadOnly},
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	f.session.Receive(fmt.Appendf(nil, `{"type":"reconnect","lastTimestamp":%d,"protocolVersion":%d}`, since, protocol.Version))
-	return f, nil
+	return nil
 }
 
 // Send is called with the room locked.
 func (f *follower) Send(frame protocol.Frame) {
-	if frame.Soft() { // presence only
+	if frame.Soft() && !f.wantsPresence { // a soft frame has only presence
 		return
 	}
 	f.mu.Lock()
@@ -88,6 +94,7 @@ type serverMessage struct {
 	kind      string
 	client    string
 	patches   jsontext.Value // nil if the document has not changed
+	presence  jsontext.Value
 	timestamp int64
 }
 
@@ -100,6 +107,8 @@ func readFrame(frame protocol.Frame) (t serverMessage, err error) {
 			return json.Unmarshal(value, &t.client, jsontext.AllowInvalidUTF8(true))
 		case "documentPatches":
 			t.patches = value
+		case "ephemeralPatches":
+			t.presence = value
 		case "timestamp":
 			return json.Unmarshal(value, &t.timestamp)
 		}
@@ -116,28 +125,35 @@ func (a *api) changesSince(ctx context.Context, id string, since int64) (patches
 		return nil, 0, 0, err
 	}
 	defer f.session.Leave()
+	timestamp, err = f.untilSynced(ctx, func(m serverMessage) {
+		switch {
+		case m.kind == "resync":
+			since = 0
+		case m.client == "" && m.patches != nil:
+			patches = m.patches
+		}
+	})
+	return patches, since, timestamp, err
+}
+
+// untilSynced passes on the messages that precede "synced", and returns the timestamp of that message.
+func (f *follower) untilSynced(ctx context.Context, each func(serverMessage)) (int64, error) {
 	for {
 		frames, closed := f.take()
 		for _, frame := range frames {
-			t, err := readFrame(frame)
-			switch {
-			case err != nil:
-				return nil, 0, 0, err
-			case t.kind == "resync":
-				since = 0
-			case t.kind == "synced":
-				return patches, since, t.timestamp, nil
-			case t.client == "" && t.patches != nil:
-				patches = t.patches
+			m, err := readFrame(frame)
+			if err != nil || m.kind == "synced" {
+				return m.timestamp, err
 			}
+			each(m)
 		}
 		if closed != nil {
-			return nil, 0, 0, ended(*closed)
+			return 0, ended(*closed)
 		}
 		select {
 		case <-f.wake:
 		case <-ctx.Done():
-			return nil, 0, 0, ctx.Err()
+			return 0, ctx.Err()
 		}
 	}
 }

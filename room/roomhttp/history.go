@@ -33,8 +33,8 @@ func (a *api) historyOperations() []operation {
 			do: a.listHistory,
 		},
 		{
-			method: "POST", path: "/v1/rooms/{room}/revert", id: "revertChanges", scope: RoomsWrite,
-			does:   "Undoes what one author or several did in a span, as one new change, and keeps every later change by others.",
+			method: "POST", path: "/v1/rooms/{room}/revert", id: "revertChanges", scope: RoomsEdit,
+			does:   "Undoes what one author or several did in a span, as one new change, and keeps every later change by others. With the scope `rooms:edit`, the changes must be the key's own.",
 			params: conditionHeaders,
 			takes:  asJSON(Revert{}),
 			status: http.StatusOK, gives: asJSON(Reverted{}),
@@ -254,6 +254,11 @@ func (a *api) revertChanges(x *exchange) error {
 	h, err := a.history()
 	if err != nil {
 		return err
+	}
+	if !x.caller.May(RoomsWrite, x.room) {
+		if r.Span, err = x.ownSpan(h, r.Span, authors); err != nil {
+			return err
+		}
 	}
 	r.Key, r.Body = x.idempotency(text)
 	x.repairOnTheWay()

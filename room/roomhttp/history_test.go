@@ -27,7 +27,13 @@ type named string
 
 func (named) Authenticate(r *http.Request) (Caller, error) { return named(r.Header.Get("Who")), nil }
 func (n named) ID() string                                 { return string(n) }
-func (named) May(_, room string) bool                      { return room == "" || room[0] == 'r' }
+
+func (n named) May(scope, room string) bool {
+	return (room == "" || room[0] == 'r') && (n != editor || scope == RoomsEdit)
+}
+
+// editor is the one name that has only the scope [RoomsEdit].
+const editor = "editor"
 
 // past is a server with an archive, and the room r. In it ada has created a/N and b/N, bob has deleted
 // one and changed the other, and then eve has changed that again.

@@ -221,6 +221,12 @@ func (x *exchange) may(scope, room string) error {
 	switch {
 	case scope == anyScope, x.caller.May(scope, room):
 		return nil
+	case scope == RoomsEdit && x.caller.May(RoomsWrite, room):
+		return nil
+	case scope == RoomsEdit:
+		if !x.caller.May(RoomsWrite, "") && !x.caller.May(RoomsEdit, "") {
+			return problem(http.StatusForbidden, "the API key needs the scope %s or %s", RoomsWrite, RoomsEdit)
+		}
 	case room == "" || !x.caller.May(scope, ""):
 		return problem(http.StatusForbidden, "the API key needs the scope %s", scope)
 	}

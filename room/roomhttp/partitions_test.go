@@ -34,7 +34,7 @@ func (l limited) May(scope, _ string) bool {
 }
 
 func TestMe(t *testing.T) {
-	start(t).get("/v1/me").is(200, `{"id":"","scopes":["rooms:read","rooms:write","sessions","nodes","webhooks","admin"]}`)
+	start(t).get("/v1/me").is(200, `{"id":"","scopes":["rooms:read","rooms:write","sessions","nodes","webhooks","admin","rooms:edit"]}`)
 	x := start(t, func(c *Config) { c.Access = limited{RoomsRead} })
 	x.get("/v1/me").is(200, `{"id":"ci","scopes":["rooms:read"]}`)
 	x.get("/v1/partitions").is(403, `{"title":"Forbidden","status":403,"detail":"the API key needs the scope nodes"}`)

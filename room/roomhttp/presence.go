@@ -18,7 +18,13 @@ func (a *api) presenceOperations() []operation {
 	count := query("count", "boolean", "Whether the client is included in the room's client count. Default: false.")
 	return []operation{
 		{
-			method: "PUT", path: "/v1/rooms/{room}/presence/{client}", id: "putPresence", scope: RoomsWrite,
+			method: "GET", path: "/v1/rooms/{room}/presence", id: "getPresence", scope: RoomsRead,
+			does:   "Returns the presence of everybody in a room, such as cursors and selections.",
+			status: http.StatusOK, gives: asJSON(roomPresence{}), errors: []int{http.StatusNotFound},
+			do: a.getPresence,
+		},
+		{
+			method: "PUT", path: "/v1/rooms/{room}/presence/{client}", id: "putPresence", scope: RoomsEdit,
 			does: "Shows a client's cursor, or other presence, to everybody in a room, for a while. The next request may reach another node, " +
 				"which knows nothing of this one: send the full presence each time, with `_exists: true`.",
 			params: []*huma.Param{query("ttl", "string", "How long the presence lasts if no other request follows. Default: 30s."), count},
@@ -27,7 +33,7 @@ func (a *api) presenceOperations() []operation {
 			keys: nobody, do: a.putPresence,
 		},
 		{
-			method: "DELETE", path: "/v1/rooms/{room}/presence/{client}", id: "deletePresence", scope: RoomsWrite,
+			method: "DELETE", path: "/v1/rooms/{room}/presence/{client}", id: "deletePresence", scope: RoomsEdit,
 			does:   "Removes a client's presence that was set by PUT.",
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
 			keys: nobody, do: a.deletePresence,

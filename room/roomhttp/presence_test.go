@@ -1,6 +1,7 @@
 package roomhttp
 
 import (
+	"strings"
 	"testing"
 )
 
@@ -44,4 +45,20 @@ func TestPresence(t *testing.T) {
 		x.do("PUT", path+"?"+query, body).is(400, bad)
 	}
 	x.do("PUT", path, body).is(204, "") // it still works
+}
+
+func TestPresenceIsRead(t *testing.T) {
+	t.Parallel()
+	x := start(t)
+	const path = "/v1/rooms/r/presence"
+	x.get(path).is(404, `{"title":"Not Found","status":404,"detail":"*"}`)
+	x.create("r")
+	x.get(path).is(200, `{"state":{}}`)
+	x.do("PUT", path+"/ada", `{"ephemeralPatches":[{"a/held":{"_exists":true,"by":"ada"},"b/held":{"_exists":true}},{"b/held":{"_exists":false}}]}`).is(204, "")
+	// A room sends a large presence in another way than a small presence.
+	for _, size := range []int{1, 200_000} {
+		bob := `"c/user":{"_exists":true,"name":"` + strings.Repeat("b", size) + `"}`
+		x.do("PUT", path+"/bob", `{"ephemeralPatches":[{`+bob+`}]}`).is(204, "")
+		x.get(path).is(200, `{"state":{"a/held":{"_exists":true,"by":"ada"},`+bob+`}}`)
+	}
 }

@@ -45,8 +45,11 @@ func (a *api) describe(o *operation) *huma.Operation {
 		OperationID: o.id, Method: o.method, Path: o.path, Summary: o.does, Responses: map[string]*huma.Response{},
 		Tags: []string{strings.Split(o.path, "/")[2]}, Description: "Needs the scope `" + o.scope + "`.",
 	}
-	if o.scope == anyScope {
+	switch o.scope {
+	case anyScope:
 		d.Description = "Needs no scope."
+	case RoomsEdit:
+		d.Description = "Needs the scope `" + RoomsWrite + "` or `" + RoomsEdit + "`."
 	}
 	for _, name := range inPath.FindAllStringSubmatch(o.path, -1) {
 		d.Parameters = append(d.Parameters, &huma.Param{Name: name[1], In: "path", Required: true, Schema: &huma.Schema{Type: "string"}})
