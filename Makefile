@@ -98,7 +98,7 @@ $(OUT)/windows-%/weft.exe: $(BINARY_NEEDS)
 	GOOS=windows GOARCH=$* $(GO_BUILD) -o $@ ./cmd/weft
 
 # The library's API is generated from the program's OpenAPI description.
-$(NPM_LIBRARY): $(BIN) $(NPM_SOURCE)/node_modules/.package-lock.json $(filter-out %/generated.ts,$(wildcard $(NPM_SOURCE)/src/* $(NPM_SOURCE)/src/browser/* $(NPM_SOURCE)/src/browser/editor/* $(NPM_SOURCE)/scripts/*))
+$(NPM_LIBRARY): $(BIN) $(NPM_SOURCE)/node_modules/.package-lock.json $(filter-out %/generated.ts,$(wildcard $(NPM_SOURCE)/src/* $(NPM_SOURCE)/src/*/* $(NPM_SOURCE)/src/*/*/* $(NPM_SOURCE)/scripts/*))
 	cd $(NPM_SOURCE) && rm -rf dist && WEFT_BIN='$(abspath $(BIN))' npm run --silent build && chmod +x dist/cli.js
 
 npm_pack = npm --prefix $(NPM_SOURCE) run --silent tarballs $1 '$(VERSION)' '$(abspath $(DIST))'
@@ -294,6 +294,8 @@ test-install: playground $(PLAYGROUND)/node_modules/.package-lock.json ## check 
 test-npm: $(EDITOR_TEST)/node_modules/.package-lock.json ## install the npm package in an empty folder, follow docs/start.md, and test the package there
 	$(MAKE) npm DIST=$(OUT)/test-npm/dist NPM_PLATFORMS=
 	cd $(NPM_SOURCE) && node_modules/.bin/jiti test/package.test.ts
+	cd $(NPM_SOURCE) && node_modules/.bin/jiti test/board.test.ts && node_modules/.bin/jiti test/describe.test.ts
+	cd $(NPM_SOURCE) && TARBALLS='$(abspath $(OUT))/test-npm/dist' $(INSTALL) redis-server -- node_modules/.bin/jiti test/mcp.test.ts
 	cd $(EDITOR_TEST) && npm run --silent build:start && WEFT='$(abspath $(OUT))/test-npm' $(INSTALL) chromium -- \
 	  $(SHELL) -c 'CHROMIUM=$$(type -P "$${CHROMIUM:-chromium}" chromium-browser google-chrome | head -1) exec node dist/start.test.js'
 
@@ -314,7 +316,7 @@ record-release: ## write the record that test-compat checks against (RELEASE=v1.
 
 .PHONY: test-deps
 test-deps: npm-packages ## install what the integration tests need: npm packages, Chromium, Redis, HAProxy, Prometheus
-	$(INSTALL) chromium curl haproxy redis-server prometheus
+	$(INSTALL) chromium noto-fonts curl haproxy redis-server prometheus
 
 .PHONY: test-integration
 test-integration: test-deps test-client test-cluster test-browser test-monitoring ## run test-client, test-cluster, test-browser and test-monitoring

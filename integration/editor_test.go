@@ -70,7 +70,7 @@ func TestEditor(t *testing.T) {
 	}
 	runNode(t, 8*time.Minute, []string{"CHROMIUM=" + browser, "WEFT_SETUP=" + string(setup)},
 		"--test", "--test-force-exit", "--test-concurrency", "2", "--test-reporter", "spec",
-		"../editor/dist/editor.test.js", "../editor/dist/rules.test.js", "../editor/dist/roles.test.js", "../editor/dist/module.test.js", "../editor/dist/agent.test.js")
+		"../editor/dist/editor.test.js", "../editor/dist/rules.test.js", "../editor/dist/roles.test.js", "../editor/dist/module.test.js", "../editor/dist/agent.test.js", "../editor/dist/diagrams.test.js")
 }
 
 // nodeControl lets the test kill, stop and restart a node.

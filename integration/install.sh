@@ -22,6 +22,7 @@ describe() {
   gcc) debian='gcc libc6-dev' ;;
   ip) debian=iproute2 ;;
   node) debian=nodejs least=20.19 ;;
+  noto-fonts) debian='fontconfig fonts-noto-core fonts-noto-cjk' ;;
   postgres) debian=postgresql ;;
   redis-server) debian='redis-server redis-tools' least=6.2 ;;
   wine) debian='wine wine64' ;;
@@ -50,6 +51,7 @@ present() {
   cni-plugins) [ -e /usr/lib/cni/ptp ] || [ -e /opt/cni/bin/ptp ] ;;
   containerd) type -P containerd ctr runc ;;
   docker) type -P docker dockerd || docker version ;;
+  noto-fonts) [ "$(uname)" = Darwin ] || { fc-list -q :lang=ja && fc-list -q :lang=hi; } ;;
   postgres) type -P initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' ;;
   prometheus) type -P prometheus promtool ;;
   redis-server) type -P redis-server redis-cli ;;

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { transformSync } from 'esbuild'
 
-const onlyForCommand = /^(aliases|cli|modules|schema)\./
+const onlyForCommand = /^(aliases|cli|mcp|modules|schema)\b/
 
 for (const name of readdirSync('dist', { recursive: true, encoding: 'utf8' })) {
   if (onlyForCommand.test(name) || !name.includes('.')) continue

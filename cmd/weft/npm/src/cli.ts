@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The command `weft`. It runs the program of this platform, except for `weft schema`, which needs Node.
+// The command `weft`. It runs the program of this platform, except for `weft schema` and `weft mcp`, which need Node.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -37,12 +37,13 @@ async function run(args: string[]): Promise<number> {
 }
 
 let args = process.argv.slice(2)
-if (args.join(' ') === 'help schema') args = ['schema', '--help']
+if (['help schema', 'help mcp'].includes(args.join(' '))) args = [args[1], '--help']
 try {
   if (args[0] === 'schema') process.exit(await (await import('./schema.js')).schemaCommand(args.slice(1)))
+  if (args[0] === 'mcp') process.exit(await (await import('./mcp/command.js')).mcpCommand(args.slice(1)))
   const code = await run(args)
   if (process.stdout.isTTY && ['', 'help', '--help', '-h'].includes(args.join(' '))) {
-    console.log("\nThe npm package adds `weft schema`, which writes the schema of your app's components.")
+    console.log("\nThe npm package adds `weft schema`, which writes the schema of your app's components, and `weft mcp`, which serves agents.")
   }
   process.exit(code)
 } catch (error) {

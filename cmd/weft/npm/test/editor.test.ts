@@ -35,6 +35,20 @@ await test('shapes on a server with the rules of the editor', async (t) => {
     assert.deepEqual(left.map(({ id, from }) => from ?? id), ['f', 's', 't', 'a'])
   })
 
+  await t.test("are removed with the app's own components, unless someone has changed them", async () => {
+    const room = 'own'
+    const patch = (one: Record<string, Record<string, unknown>>, unchangedSince?: number) => weft.patchDocument({ room, unchangedSince, body: { documentPatches: [one] } })
+    await weft.createRoom({ room })
+    await patch({ 'n/block': { _exists: true, rank: 'a0' }, 'n/votes': { _exists: true, count: 1 } })
+    const stale = await readBoard(weft, { room })
+    await patch({ 'n/votes': { count: 2 } })
+    const fresh = await readBoard(weft, { room })
+    for (const board of [stale, fresh]) board.remove('n')
+    await assert.rejects(patch(stale.takePatch(), stale.timestamp), { status: 412 })
+    await patch(fresh.takePatch(), fresh.timestamp)
+    assert.deepEqual((await weft.listEntities({ room })).items, [])
+  })
+
   await t.test('keep any text', async () => {
     const texts = ['<img src=x onerror="a()">', '</p><script>', "&amp; &#60; 'it'", '\n two  spaces\n\n\tend\n', 'Zoë 🎨 漢\u00a0$&']
     const board = new Board()

@@ -91,3 +91,10 @@ await test('the library works in a sandbox that has only web APIs', async () => 
   const client = weft.createClient({ fetch: () => Promise.resolve(answers.shift()!) })
   assert.equal((await client.patchDocument({ room: 'r' }, new AbortController())).timestamp, 7)
 })
+
+await test('an app loads nothing that only agents need', async () => {
+  for (const [entry, unwanted] of [['', /mcp|modelcontext|zod|dagre/], ['/browser', /mcp|modelcontext|zod|dagre/], ['/editor', /mcp|modelcontext|zod/]] as const) {
+    const { metafile } = await build({ stdin: { contents: `export * from '@weftsync/weft${entry}'`, resolveDir: '.' }, bundle: true, write: false, metafile: true })
+    assert.doesNotMatch(Object.keys(metafile.inputs).join(), unwanted)
+  }
+})

@@ -13,7 +13,7 @@ export interface Shape {
   height: number
   /** In radians, around the middle. */
   rotation?: number
-  /** Plain text, or a frame's label. */
+  /** Plain text, the label of a frame or an arrow, or an image's name. */
   text?: string
   kind?: ShapeKind | (string & {})
   /** As `#rrggbb`. For the type `shape`, this is the fill. */
@@ -23,7 +23,34 @@ export interface Shape {
   /** The ids of the shapes to which an arrow is bound. */
   from?: string
   to?: string
+  /** Where an arrow has its heads, unless it has just one, at `to`. With `start`, it points at `from`. */
+  heads?: Exclude<Heads, 'end'>
+  /** For a text that is an arrow's label, the id of the arrow. */
+  labelOf?: string
+  /** In pixels, unless it is 24. */
+  fontSize?: number
+  /** The targets of the links in the text. */
+  links?: string[]
+  /** The parts of the text that are struck through. */
+  struck?: string[]
+  /** The page that an embed shows. */
+  url?: string
+  /** The id under which the app stores an image. */
+  asset?: string
+  /** The color of a shape's outline, unless it is black. */
+  outline?: string
+  stroke?: 'dashed' | 'none'
+  /** Why people do not see the shape: its layer is hidden, it lies outside its frame, or one opaque shape covers it. */
+  hidden?: 'layer' | 'clipped' | 'covered'
+  /** The shape's layer is locked. */
+  locked?: true
 }
+
+export const sides = ['top', 'right', 'bottom', 'left'] as const
+export type Side = (typeof sides)[number]
+
+export const arrowHeads = ['end', 'start', 'both', 'none'] as const
+export type Heads = (typeof arrowHeads)[number]
 
 /** A shape on the same board, or its id. */
 export type Reference = string | { id: string }
@@ -34,6 +61,7 @@ export interface Placed {
   /** The top left corner on the board, also for a shape in a frame. */
   x: number
   y: number
+  /** By default, the text fits. */
   width?: number
   height?: number
   frame?: Reference
@@ -47,10 +75,37 @@ export type NewShape =
   | (Placed & { type: 'text'; text: string; fontSize?: number })
   | (Placed & { type: 'shape'; kind?: ShapeKind; color?: string; fontSize?: number })
   | (Placed & { type: 'frame' })
-  | { type: 'arrow'; id?: string; from: Reference; to: Reference; color?: string }
+  | NewArrow
+
+export interface NewArrow {
+  type: 'arrow'
+  id?: string
+  from: Reference
+  to: Reference
+  color?: string
+  /** A label, which stands beside the arrow. */
+  text?: string
+  heads?: Heads
+  /** By default, the sides that give the clearest path. */
+  fromSide?: Side
+  toSide?: Side
+}
+
+type Unplaced<One> = One extends Placed ? Omit<One, 'x' | 'y'> & Partial<Placed> : One
+
+/** A new shape that may lack `x` and `y`. It then lands in free space. */
+export type Addition = Unplaced<NewShape>
+
+/** What to change about a shape. It may have the members with which a shape of that type is added. */
+export interface Update extends Partial<Omit<Placed, 'id'>>, Partial<Omit<NewArrow, 'type' | 'id'>> {
+  kind?: ShapeKind
+  fontSize?: number
+}
+
+/** A patch for `patchDocument`. */
+export type Patch = Record<string, { _exists?: boolean }>
 
 export type Point = [x: number, y: number]
 
 /** The fields of an entity's components, by the name of the component. Without rules, a field can hold any value. */
 export type Components = Partial<Record<string, Record<string, unknown>>>
-export type Entities = Map<string, Components>

@@ -1,0 +1,142 @@
+// Writes shapes as a short text for a language model. What shapes have in common stands once, in a heading.
+
+import { inRange } from './check.js'
+import { cheapest, overlaps, type Rect, union } from './geometry.js'
+import { excerpt, tokensIn, word } from './quote.js'
+import type { Scene } from './scene.js'
+import type { Reference, Shape } from './types.js'
+
+export interface DescribeOptions {
+  /** Only this frame, and all that is in it. */
+  frame?: Reference
+  /** Only the shapes that touch this area. */
+  region?: Rect
+  /** Only these shapes. Their texts are cut only if they exceed the budget. */
+  shapes?: Reference[]
+  /** The most tokens, by an estimate; 10 000 by default. */
+  budget?: number
+  /** The `next` of the previous part. */
+  offset?: number
+}
+
+export interface Description {
+  text: string
+  /** The whole ids of the shapes that the text lists. */
+  ids: string[]
+  /** The `offset` with which to go on, if shapes were left out. */
+  next?: number
+}
+
+interface Format {
+  short: (id: string) => string
+  geometry: boolean
+  longestText: number
+}
+
+const size = ({ width, height }: Rect) => `${width}x${height}`
+export const areaText = (rect: Rect) => `${rect.x},${rect.y} ${size(rect)}`
+const joined = (parts: unknown[]) => parts.filter(Boolean).join(' ')
+const signs = { end: '->', start: '<-', both: '<->', none: '--' }
+
+function headingOf({ type, kind, color, outline, stroke, fontSize, frame, hidden, locked }: Shape, { short }: Format): string {
+  return joined([
+    '#', word(type), kind && word(kind), color, outline && `outline=${outline}`, stroke && `stroke=${stroke}`, fontSize && `fontSize=${fontSize}`,
+    frame && `in frame ${short(frame)}`, hidden && `HIDDEN(${hidden})`, locked && 'LOCKED',
+  ])
+}
+
+function rowOf(shape: Shape, usualSize: string, { short, geometry, longestText }: Format): string {
+  const { id, type, x, y, from, to, heads = 'end', rotation, text, url, asset, links, struck } = shape
+  const end = (other?: string) => (other === undefined ? '(loose)' : short(other))
+  const isPlaced = geometry && !(from && to)
+  const details = Object.entries({ url, asset, links: links?.join(' '), struck: struck?.join(' | ') })
+  return joined([
+    short(id),
+    type === 'arrow' && `${end(from)}${signs[heads]}${end(to)}`,
+    isPlaced && `${x},${y}`,
+    isPlaced && size(shape) !== usualSize && size(shape),
+    isPlaced && rotation && `rotated=${Math.round((rotation * 180) / Math.PI)}°`,
+    text && excerpt(text, longestText),
+    ...details.map(([name, value]) => value && `${name}=${excerpt(value, longestText)}`),
+  ])
+}
+
+function groupBy(shapes: Shape[], keyOf: (shape: Shape) => string): [string, Shape[]][] {
+  const groups = new Map<string, Shape[]>()
+  for (const shape of shapes) {
+    const key = keyOf(shape)
+    if (!groups.has(key)) groups.set(key, [])
+    groups.get(key)!.push(shape)
+  }
+  return [...groups]
+}
+
+/** Writes shapes until the budget is spent, and returns a text for each. */
+function write(shapes: Shape[], format: Format, budget: number) {
+  const lines: string[] = []
+  let left = budget
+  for (const [heading, members] of groupBy(shapes, (shape) => headingOf(shape, format))) {
+    const [usualSize] = format.geometry && members[0].type !== 'arrow' ? cheapest(groupBy(members, size), ([, alike]) => -alike.length) : ['']
+    for (const [n, shape] of members.entries()) {
+      const line = (n === 0 ? `${joined([heading, usualSize])}\n` : '') + rowOf(shape, usualSize, format)
+      left -= tokensIn(`${line}\n`)
+      if (left < 0) return lines
+      lines.push(line)
+    }
+  }
+  return lines
+}
+
+/** Leaves out labels, which are listed with their arrows, and what the options do not ask for. */
+export function select(scene: Scene, all: Shape[], { frame, region, shapes }: DescribeOptions): Shape[] {
+  const arrowTexts = new Map(all.map(({ id, text }) => [id, text]))
+  let found = all.filter(({ labelOf, text }) => labelOf === undefined || arrowTexts.get(labelOf) !== text)
+  if (shapes) {
+    const wanted = new Set(shapes.map((shape) => scene.find('each of shapes', shape)))
+    for (const { id, labelOf } of all) if (labelOf !== undefined && wanted.has(id)) wanted.add(labelOf)
+    found = found.filter(({ id }) => wanted.has(id))
+  }
+  if (frame !== undefined) {
+    const inside: Set<string | undefined> = scene.subtree([scene.find('frame', frame)])
+    found = found.filter(({ id, from, to }) => inside.has(id) || inside.has(from) || inside.has(to))
+  }
+  if (region) {
+    for (const name of ['x', 'y', 'width', 'height'] as const) inRange(`region.${name}`, region[name])
+    found = found.filter(({ id }) => overlaps(region, scene.bounds(id)))
+  }
+  return found
+}
+
+/** The tokens of the first and the last line. */
+const reserve = 120
+
+/** Frames come first, because they are the board's outline. Strokes come last, because a text says little about them. */
+const priority = ({ type }: Shape) => (type === 'frame' ? 0 : type === 'pen-stroke' ? 3 : type === 'arrow' ? 2 : 1)
+
+export function describe(selected: Shape[], short: Format['short'], options: DescribeOptions): Description {
+  if (selected.length === 0) return { text: 'No shapes.', ids: [] }
+  const { budget = 10_000, offset = 0 } = options
+  const format = { short, geometry: true, longestText: options.shapes ? 10_000 : 400 }
+  const sorted = selected.toSorted((a, b) => priority(a) - priority(b) || a.y - b.y || a.x - b.x)
+  const shapes = groupBy(sorted, (shape) => headingOf(shape, format)).flatMap(([, members]) => members).slice(offset)
+  const summary = `${selected.length} ${selected.length === 1 ? 'shape' : 'shapes'} within ${areaText(union(selected))}.`
+  const ids = shapes.map(({ id }) => id)
+
+  let lines = write(shapes, format, budget - reserve)
+  if (lines.length < shapes.length && offset === 0) {
+    const bare = write(shapes, { ...format, geometry: false }, budget - reserve)
+    const legend = 'Rows: id "text". Left out to fit the budget: positions and sizes. To see them, read a frame or a region.'
+    if (bare.length === shapes.length) return { text: [`${summary} ${legend}`, ...bare].join('\n'), ids }
+  }
+  // Each part lists at least one shape, so that a reader gets to the end.
+  while (lines.length === 0 && shapes.length > 0) {
+    format.longestText = Math.floor(format.longestText * 0.7)
+    lines = write(shapes.slice(0, 1), format, format.longestText > 0 ? budget - reserve : Infinity)
+  }
+  const text = [`${summary} Rows: id x,y (size, if not the heading's) "text".`, ...lines].join('\n')
+  const rest = shapes.slice(lines.length)
+  if (rest.length === 0) return { text, ids }
+  const next = offset + lines.length
+  const omission = `Left out to fit the budget: ${rest.length} shapes within ${areaText(union(rest))}. Read on with offset ${next}, or read a frame or a region.`
+  return { text: `${text}\n${omission}`, ids: ids.slice(0, lines.length), next }
+}

@@ -1,0 +1,113 @@
+// Adds, updates, moves and removes shapes. Each function checks all of its input before it writes.
+
+import { arrowsAt, follow, makeWay, writeArrow } from './arrows.js'
+import { build, membersOf, newTypes, restyled } from './build.js'
+import { checked, inRange, oneOf } from './check.js'
+import { point } from './fields.js'
+import { adopt, findFrame, frameAround, growAround, isBound, reparent, reveal } from './frames.js'
+import { distance, overlaps, type Size } from './geometry.js'
+import { isLabel, shapeOf } from './read.js'
+import type { Scene } from './scene.js'
+import { givenCorner, spaceInFrame, spaceOnBoard } from './space.js'
+import type { Addition, Components, Point, Reference, Update } from './types.js'
+
+export function sizeOf({ block }: Components): Size {
+  const [width, height] = point(block?.size, 100)
+  return { width, height }
+}
+
+/** Writes a new shape, on top of the others. */
+export function insert(scene: Scene, id: string, components: Components, corner: Point, frame?: string): void {
+  scene.write(id, components)
+  scene.place(id, corner, frame)
+  scene.raise(id)
+}
+
+/** Adapts the surroundings to a shape's new place or size. */
+function settle(scene: Scene, id: string): void {
+  if (scene.type(id) !== 'frame') return makeWay(scene, id)
+  adopt(scene, id)
+  reveal(scene, id)
+}
+
+export function add(scene: Scene, given: Addition): string {
+  const type = oneOf('type', given?.type, newTypes)
+  const shape = checked(type, given, ['type', 'id', ...membersOf(type)])
+  const id = scene.newId(shape.id)
+  if (shape.type === 'arrow') {
+    writeArrow(scene, id, shape)
+    return id
+  }
+  const components = build(type, shape)
+  const size = sizeOf(components)
+  const frame = shape.frame === undefined ? undefined : findFrame(scene, shape.frame)
+  const chosen = givenCorner(shape)
+  const corner = chosen ?? (frame === undefined ? spaceOnBoard(scene, size, type) : spaceInFrame(scene, size, frame))
+  insert(scene, id, components, corner, frame)
+  if (!chosen) growAround(scene, id)
+  settle(scene, id)
+  return id
+}
+
+/** Lets a shape that has moved join the frame in which it now lies, or leave its frame. */
+function rehome(scene: Scene, id: string): void {
+  if (isLabel(scene, id)) return
+  reparent(scene, id, frameAround(scene, scene.bounds(id), id))
+  const frames = scene.children(scene.parent(id)).filter((other) => scene.type(other) === 'frame' && overlaps(scene.bounds(other), scene.bounds(id)))
+  if (frames.some((frame) => frame !== id)) scene.raise(id)
+}
+
+export function update(scene: Scene, id: string, given: Update): void {
+  const current = shapeOf(scene, id)
+  const changes = checked(newTypes.includes(current.type) ? current.type : 'block', given, membersOf(current.type))
+  if (current.type === 'arrow') return writeArrow(scene, id, changes)
+  const frame = changes.frame === undefined ? undefined : findFrame(scene, changes.frame)
+  const contents = scene.subtree([id])
+  if (frame !== undefined && contents.has(frame)) throw new TypeError('frame is the shape itself or lies inside it; choose another frame')
+  const before = scene.box(id)
+  scene.write(id, restyled(current, scene.get(id), changes))
+
+  const isMoved = (changes.x ?? changes.y) !== undefined
+  const needsSpace = frame !== undefined && frame !== current.frame && !isMoved
+  const corner: Point = needsSpace ? spaceInFrame(scene, scene.bounds(id), frame, id) : [changes.x ?? before.x, changes.y ?? before.y]
+  const { width, height } = scene.box(id)
+  const isResized = distance([width, height], [before.width, before.height]) > 0
+  if (!isMoved && !needsSpace && !isResized) return
+  scene.place(id, corner, frame ?? scene.parent(id))
+  if (!isMoved) growAround(scene, id)
+  else if (frame === undefined) rehome(scene, id)
+  follow(scene, contents, isResized && current.type !== 'frame' ? undefined : [corner[0] - before.x, corner[1] - before.y])
+  settle(scene, id)
+}
+
+export function findAll(scene: Scene, shapes: Reference | Reference[]): string[] {
+  return [...new Set([shapes].flat().map((shape, n) => scene.find(`shapes[${n}]`, shape)))]
+}
+
+/** Leaves out what moves by itself with the rest: the contents of frames, bound arrows, and labels. */
+export function movable(scene: Scene, ids: string[]): string[] {
+  const carried = scene.subtree(ids.flatMap((id) => scene.children(id)))
+  const found = ids.filter((id) => !carried.has(id) && !isBound(scene, id) && !isLabel(scene, id))
+  if (found.length === 0) throw new TypeError('name at least one shape that is not a bound arrow or its label, because those follow their shapes')
+  return found
+}
+
+export function move(scene: Scene, shapes: string[], by: { dx?: number; dy?: number }): void {
+  const { dx = 0, dy = 0 } = checked('move', by, ['dx', 'dy'])
+  const offset: Point = [inRange('dx', dx), inRange('dy', dy)]
+  const ids = movable(scene, shapes)
+  for (const id of ids) {
+    const { x, y } = scene.box(id)
+    scene.place(id, [x + dx, y + dy], scene.parent(id))
+  }
+  for (const id of scene.byRank(ids)) rehome(scene, id)
+  follow(scene, scene.subtree(ids), offset)
+  for (const id of ids) settle(scene, id)
+}
+
+export function remove(scene: Scene, ids: string[]): void {
+  for (const frame of ids.filter((id) => scene.type(id) === 'frame')) {
+    for (const child of scene.children(frame)) reparent(scene, child, scene.parent(frame))
+  }
+  scene.delete([...ids, ...arrowsAt(scene, scene.subtree(ids))])
+}

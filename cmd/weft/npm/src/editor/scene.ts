@@ -1,0 +1,175 @@
+import { list, number, point, string } from './fields.js'
+import { boundsOf, type Box, type Rect } from './geometry.js'
+import { isRank, rankAbove } from './rank.js'
+import type { Components, Patch, Point, Reference } from './types.js'
+
+const typesByTag = new Map([['sticky-note', 'note'], ['elbow-arrow', 'arrow'], ['arc-arrow', 'arrow']])
+
+export const compare = (a: string, b: string) => Number(a > b) - Number(a < b)
+
+/** The entities of a board as a tree of blocks, and the patch of all that was written to them. */
+export class Scene {
+  private readonly entities = new Map<string, Components>()
+  /** The ids of the blocks, by their parent. The blocks without a parent are under `undefined`. */
+  private readonly childrenOf = new Map<string | undefined, Set<string>>()
+  /** A cache. If a block is in it, so are its ancestors. */
+  private readonly boxes = new Map<string, Box>()
+  private patch: Patch = {}
+  private topRank?: string
+
+  constructor(state: Record<string, object>) {
+    for (const [key, fields] of Object.entries(state)) {
+      if (typeof fields !== 'object' || Array.isArray(state)) throw new TypeError("Board takes a document's state: new Board(document.state)")
+      const [id, name] = key.split(/\/(.*)/s)
+      if (!('_exists' in fields) || fields._exists) this.entities.set(id, { ...this.entities.get(id), [name]: { ...fields } })
+    }
+    for (const id of this.ids()) this.siblings(id).add(id)
+    this.topRank = this.ids().map((id) => this.rank(id)).filter(isRank).sort().pop()
+  }
+
+  /** Lists the entities that have a block. */
+  ids(): string[] {
+    return [...this.entities.keys()].filter((id) => this.get(id).block)
+  }
+
+  get(id: string): Components {
+    return this.entities.get(id) ?? {}
+  }
+
+  /** Returns a stored reference if it leads to a block. */
+  existing(id: unknown): string | undefined {
+    return typeof id === 'string' && this.get(id).block ? id : undefined
+  }
+
+  /** Returns the id of the shape that a caller has given as the member `name`, or throws. */
+  find(name: string, reference?: Reference): string {
+    const id = this.existing(typeof reference === 'string' ? reference : reference?.id)
+    if (id === undefined) throw new TypeError(`${name} must be a shape on this board, or its id; add that shape first`)
+    return id
+  }
+
+  /** Returns an id for a new shape, or throws if the given id cannot be used. */
+  newId(id: string = crypto.randomUUID()): string {
+    // A page keeps 36 bytes of an id.
+    if (typeof id !== 'string' || !/^[\w.:-]{1,36}$/.test(id) || id === 'SINGLETON') throw new TypeError('id must have 1 to 36 ASCII letters, digits or the signs _ . : -, and must not be SINGLETON')
+    if (this.entities.has(id)) throw new TypeError(`the board has the id ${id} already; choose another id, or leave it out`)
+    return id
+  }
+
+  type(id: string): string {
+    const tag = string(this.get(id).block?.tag, 'div')
+    return typesByTag.get(tag) ?? tag
+  }
+
+  layer(id: string): Record<string, unknown> {
+    return this.get(string(this.get(id).block?.layerId)).layer ?? {}
+  }
+
+  private rank(id: string): string {
+    return string(this.get(id).block?.rank)
+  }
+
+  byRank(ids: string[]): string[] {
+    return ids.toSorted((a, b) => compare(this.rank(a), this.rank(b)))
+  }
+
+  parent(id: string): string | undefined {
+    return this.existing(this.get(id).block?.parentId)
+  }
+
+  children(parent: string | undefined): string[] {
+    return [...(this.childrenOf.get(parent) ?? [])]
+  }
+
+  private siblings(id: string): Set<string> {
+    const parent = this.parent(id)
+    if (!this.childrenOf.has(parent)) this.childrenOf.set(parent, new Set())
+    return this.childrenOf.get(parent)!
+  }
+
+  /** Returns some blocks with all of their descendants. Without rules, parents may form a cycle. */
+  subtree(ids: string[]): Set<string> {
+    const found = new Set(ids)
+    for (const id of found) for (const child of this.children(id)) found.add(child)
+    return found
+  }
+
+  /** Returns where a block is on the board. It stores its position relative to its parent. */
+  box(id: string): Box {
+    const cached = this.boxes.get(id)
+    if (cached) return cached
+    const unknown = new Set<string>()
+    let next: string | undefined = id
+    while (next !== undefined && !this.boxes.has(next) && !unknown.has(next)) {
+      unknown.add(next)
+      next = this.parent(next)
+    }
+    let origin = next === undefined ? undefined : this.boxes.get(next)
+    for (const one of [...unknown].reverse()) {
+      const { position, size, rotateZ, flip } = this.get(one).block ?? {}
+      const [x, y] = point(position)
+      const [width, height] = point(size, 100)
+      origin = { x: x + (origin?.x ?? 0), y: y + (origin?.y ?? 0), width, height, rotation: number(rotateZ), flip: list(flip).map(Boolean) }
+      this.boxes.set(one, origin)
+    }
+    return origin!
+  }
+
+  /** Returns the area that a block takes up. The editor shows a note at least as high as it is wide. */
+  bounds(id: string): Rect {
+    const box = this.box(id)
+    return boundsOf(box.height < box.width && this.type(id) === 'note' ? { ...box, height: box.width } : box)
+  }
+
+  /** Writes the fields that differ, and creates the components that are missing. */
+  write(id: string, components: Components): void {
+    if (this.get(id).block) this.siblings(id).delete(id)
+    for (const [name, given = {}] of Object.entries(components)) {
+      const old = this.get(id)[name]
+      const changes = Object.entries(given).filter(([field, value]) => JSON.stringify(value) !== JSON.stringify(old?.[field]))
+      if (old && changes.length === 0) continue
+      const fields = { ...(!old && { _exists: true, _version: null }), ...Object.fromEntries(changes) }
+      this.entities.set(id, { ...this.get(id), [name]: { ...old, ...fields } })
+      this.patch[`${id}/${name}`] = { ...this.patch[`${id}/${name}`], ...fields }
+    }
+    this.siblings(id).add(id)
+    if (components.block) for (const moved of this.subtree([id])) this.boxes.delete(moved)
+  }
+
+  /** Gives a block a parent, and puts its corner at a point of the board. */
+  place(id: string, [x, y]: Point, parent: string | undefined): void {
+    const origin = parent === undefined ? { x: 0, y: 0 } : this.box(parent)
+    this.write(id, { block: { position: [x - origin.x, y - origin.y], parentId: parent ?? null } })
+    // A layer counts for more than a parent, so a block without a layer would lie beneath its parent.
+    const layerId = parent === undefined ? undefined : this.get(parent).block?.layerId
+    if (layerId && !this.get(id).block?.layerId) this.write(id, { block: { layerId } })
+  }
+
+  /** Puts a block on top of its siblings. */
+  raise(id: string): void {
+    this.topRank = rankAbove(this.topRank)
+    this.write(id, { block: { rank: this.topRank } })
+  }
+
+  /** Deletes blocks with all of their components and descendants. */
+  delete(ids: string[]): void {
+    const all = this.subtree(ids)
+    for (const id of all) this.siblings(id).delete(id)
+    for (const id of all) {
+      for (const name of Object.keys(this.get(id))) this.patch[`${id}/${name}`] = { _exists: false }
+      this.entities.delete(id)
+      this.boxes.delete(id)
+    }
+  }
+
+  /** Says whether the patch changes a block or its text. */
+  isChanged(id: string): boolean {
+    return `${id}/block` in this.patch || `${id}/text` in this.patch
+  }
+
+  takePatch(): Patch {
+    const { patch } = this
+    this.patch = {}
+    return patch
+  }
+}
