@@ -168,7 +168,7 @@ export class Server {
   /** A copy of all stored data, for putBack. */
   async backUp() {
     if (shared) return backUp(shared, this.prefix)
-    return readdirSync(this.dir).filter((name) => name !== '.weft.wal').map((name) => [name, readFileSync(join(this.dir, name))])
+    return readdirSync(this.dir).filter((name) => !name.startsWith('.weft.wal')).map((name) => [name, readFileSync(join(this.dir, name))])
   }
 
   /** Restores the stored data. The server must be stopped. */
