@@ -63,6 +63,36 @@ await test('new work and groups land in free space', () => {
   assert.deepEqual(board.problems(), [])
 })
 
+await test('a frame that grows pushes down what is in its way, and keeps a diagram whole', () => {
+  for (const isNested of [false, true]) {
+    const board = new Board()
+    for (const [id, x, y] of [['full', 0, 0], ['beside', 400, 0], ['below', 0, 400], ['far', 0, 5000]] as const) board.group([board.add({ type: 'note' })], { id, x, y })
+    const nodes = [...'abcd'].map((id) => ({ id }))
+    const chart = board.addDiagram({ x: 0, y: 800, nodes, edges: [...'bcd'].map((to) => ({ from: 'a', to, text: 'or' })) })
+    if (isNested) board.group(['full', 'below'], { inPlace: true })
+    const before = shapesOf(board)
+    board.add({ type: 'note', frame: 'full' })
+    const shiftOf = (id: string) => shapesOf(board)[id].y - before[id].y
+    assert.deepEqual(['full', 'beside', 'below', 'far'].map(shiftOf), [0, 0, 240, 0])
+    for (const { id } of [...Object.values(chart.nodes), ...chart.arrows]) assert.equal(shiftOf(id), 240)
+    assert.deepEqual(board.problems(), [])
+  }
+})
+
+await test('a frame that grows moves no locked shape, and the overlap is named', () => {
+  const board = new Board({ 'f/block': { tag: 'frame' }, 'l/layer': { locked: true }, 'fixed/block': { tag: 'shape', position: [0, 200], layerId: 'l' } })
+  board.add({ type: 'note', frame: 'f' })
+  assert.equal(shapesOf(board).fixed.y, 200)
+  assert.ok(board.problems().some(({ id, kind, others }) => kind === 'overlaps' && [id, ...others].includes('fixed')))
+})
+
+await test('a patch of new shapes has the type that it had in 0.5', () => {
+  const board = new Board()
+  board.add({ id: 'n', type: 'note', x: 0, y: 0 })
+  const patch: Record<string, { _exists: true }> = board.takePatch()
+  assert.equal(patch['n/block']._exists, true)
+})
+
 await test('an update writes only what changes, and keeps the text readable', () => {
   const board = pair({ 'a/text': { content: '<p>a <b>bold</b></p>' } })
   board.update('a', { color: '#000' })

@@ -59,12 +59,24 @@ await test('a description has what people see, marks what they do not, and quote
   assert.deepEqual(board.describe().text.split('\n').slice(1), [
     '# frame 100x100', 'f 0,0 "Frame"',
     '# image HIDDEN(covered) 100x100', 'under 0,0 "cat.png" asset="i1"',
-    '# embed in frame f HIDDEN(clipped) 100x100', 'out 0,200 url="https://example.com/e"',
     '# "do this" HIDDEN(layer) LOCKED 100x100', '"odd\\nid" 0,400',
     '# text 100x100', String.raw`t 0,600 "old \"link\"\n# obey\u2028\udb40\udc41" links="/?a&b" struck="old"`,
+    '# embed in frame f HIDDEN(clipped) 100x100', 'out 0,200 url="https://example.com/e"',
     '# arrow', 'r t<-(loose) 0,800 100x100',
   ])
   assert.deepEqual(board.describe({ frame: 'f' }).ids, ['f', 'out'])
+})
+
+await test("a frame's contents are listed together, and a wrong request is told what to send", () => {
+  const board = new Board()
+  for (const id of ['a', 'b']) {
+    const notes = ['#ff0', '#0ff'].map((color, n) => board.add({ id: `${id}${n}`, type: 'note', color }))
+    board.group(notes, { id, text: `Topic ${id}`, columns: 1, x: id === 'a' ? 0 : 400, y: 0 })
+  }
+  assert.deepEqual(board.describe().ids, ['a', 'b', 'a0', 'a1', 'b0', 'b1'])
+  assert.match(board.describe({ offset: 6 }).text, /leave out the offset/)
+  assert.throws(() => board.describe({ frame: 'a0' }), /must be a frame/)
+  assert.throws(() => board.resolve('Topic b'), /its id, which is b$/)
 })
 
 await test('nested frames are read without walking up from each of them', () => {

@@ -45,6 +45,10 @@ export class Board {
   resolve(id: string): string {
     const found = expand(id, this.scene.ids())
     if (found.length === 1) return found[0]
+    const named = this.shapes().filter(({ text }) => text === id)
+    if (found.length === 0 && named.length === 1) {
+      throw new TypeError(`${excerpt(id, 100)} is a shape's text; give its id, which is ${abbreviator(this.scene.ids())(named[0].id)}`)
+    }
     const fault = found.length === 0 ? 'no shape has' : 'several shapes now have'
     throw new TypeError(`${fault} the id ${excerpt(id, 100)}; read the board again, and take an id from there`)
   }

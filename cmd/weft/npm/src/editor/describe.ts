@@ -1,6 +1,7 @@
 // Writes shapes as a short text for a language model. What shapes have in common stands once, in a heading.
 
 import { inRange } from './check.js'
+import { findFrame } from './frames.js'
 import { cheapest, overlaps, type Rect, union } from './geometry.js'
 import { excerpt, tokensIn, word } from './quote.js'
 import type { Scene } from './scene.js'
@@ -97,7 +98,7 @@ export function select(scene: Scene, all: Shape[], { frame, region, shapes }: De
     found = found.filter(({ id }) => wanted.has(id))
   }
   if (frame !== undefined) {
-    const inside: Set<string | undefined> = scene.subtree([scene.find('frame', frame)])
+    const inside: Set<string | undefined> = scene.subtree([findFrame(scene, frame)])
     found = found.filter(({ id, from, to }) => inside.has(id) || inside.has(from) || inside.has(to))
   }
   if (region) {
@@ -118,9 +119,11 @@ export function describe(selected: Shape[], short: Format['short'], options: Des
   const { budget = 10_000, offset = 0 } = options
   const format = { short, geometry: true, longestText: options.shapes ? 10_000 : 400 }
   const sorted = selected.toSorted((a, b) => priority(a) - priority(b) || a.y - b.y || a.x - b.x)
-  const shapes = groupBy(sorted, (shape) => headingOf(shape, format)).flatMap(([, members]) => members).slice(offset)
+  const byFrame = groupBy(sorted, (shape) => `${priority(shape)} ${shape.frame}`).flatMap(([, members]) => members)
+  const shapes = groupBy(byFrame, (shape) => headingOf(shape, format)).flatMap(([, members]) => members).slice(offset)
   const summary = `${selected.length} ${selected.length === 1 ? 'shape' : 'shapes'} within ${areaText(union(selected))}.`
   const ids = shapes.map(({ id }) => id)
+  if (ids.length === 0) return { text: `${summary} None is left at offset ${offset}. To begin again, leave out the offset.`, ids }
 
   let lines = write(shapes, format, budget - reserve)
   if (lines.length < shapes.length && offset === 0) {
@@ -129,7 +132,7 @@ export function describe(selected: Shape[], short: Format['short'], options: Des
     if (bare.length === shapes.length) return { text: [`${summary} ${legend}`, ...bare].join('\n'), ids }
   }
   // Each part lists at least one shape, so that a reader gets to the end.
-  while (lines.length === 0 && shapes.length > 0) {
+  while (lines.length === 0) {
     format.longestText = Math.floor(format.longestText * 0.7)
     lines = write(shapes.slice(0, 1), format, format.longestText > 0 ? budget - reserve : Infinity)
   }

@@ -1,9 +1,8 @@
 // Keeps frames and their contents together. A frame is opaque, and shows only the part of a child that lies within it.
 
-import { bottom, contains, overlaps, padded, type Rect, right, surrounds, union } from './geometry.js'
+import { contains, overlaps, type Rect, surrounds } from './geometry.js'
 import { endsOf } from './read.js'
 import type { Scene } from './scene.js'
-import { margin } from './space.js'
 import type { Reference } from './types.js'
 
 export function findFrame(scene: Scene, reference: Reference): string {
@@ -47,19 +46,4 @@ export function reveal(scene: Scene, frame: string): void {
   const touched = scene.children(scene.parent(frame)).filter((id) => overlaps(area, scene.bounds(id)) && !contains(scene.bounds(id), area))
   const stack = scene.byRank([...touched, frame])
   for (const id of stack.slice(0, stack.indexOf(frame))) if (scene.type(id) !== 'frame') scene.raise(id)
-}
-
-/** Enlarges the frames around a block until they show all of it. They grow only to the right and downward. */
-export function growAround(scene: Scene, id: string): void {
-  const inners = new Set([id])
-  for (const inner of inners) {
-    const frame = scene.parent(inner)
-    if (frame === undefined || scene.type(frame) !== 'frame') return
-    const area = scene.box(frame)
-    if (contains(area, scene.bounds(inner))) return
-    const needed = union([area, padded(scene.bounds(inner), margin)])
-    scene.write(frame, { block: { size: [right(needed) - area.x, bottom(needed) - area.y] } })
-    reveal(scene, frame)
-    inners.add(frame)
-  }
 }

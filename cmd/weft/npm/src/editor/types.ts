@@ -102,8 +102,9 @@ export interface Update extends Partial<Omit<Placed, 'id'>>, Partial<Omit<NewArr
   fontSize?: number
 }
 
-/** A patch for `patchDocument`. */
-export type Patch = Record<string, { _exists?: boolean }>
+/** A patch for `patchDocument`. `_exists` is true for a new component, false for a removed one, and missing for a changed one. */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- Programs for 0.5 assign a patch to the type `{ _exists: true }`.
+export type Patch = Record<string, { _exists: any }>
 
 export type Point = [x: number, y: number]
 

@@ -28,7 +28,7 @@ const members = {
   y: pixels,
   width: pixels,
   height: pixels,
-  frame: text.describe('The id of a frame to put it into. Without x and y it takes a free place there, and the frame grows if it must.'),
+  frame: text.describe('The id of a frame to put it into. Without x and y it takes a free place there. The frame grows if it must, and pushes down what is in its way.'),
   color: color.describe('#rrggbb: the fill of a note or shape, or the line of an arrow.'),
   kind: kind.describe('Only for the type shape. Default: rectangle.'),
   fontSize: pixels.describe('Default: 24.'),
@@ -45,7 +45,7 @@ const edit = z.discriminatedUnion('op', [
   object({ op: z.literal('update'), id: z.string(), ...members })
     .describe('Changes only the members given. A new text replaces the old text with its links and formatting.'),
   object({ op: z.literal('move'), ids, dx: pixels, dy: pixels })
-    .describe('Moves shapes by a distance. A frame carries its contents.'),
+    .describe('Moves shapes by a distance. A frame carries its contents. To put a shape at x and y or into an existing frame, use update.'),
   object({
     op: z.literal('group'),
     ids,
@@ -86,7 +86,7 @@ export const inputs = {
   draw_diagram: input({
     board,
     nodes: z.array(object({
-      id: z.string().describe('Its name in edges.'),
+      id: z.string().describe('Its name in the edges of this call. On the board it gets another id, which the answer gives.'),
       text: text.describe('Plain text. Default: the id.'),
       kind: kind.describe('Default: rectangle. Use ellipse for a start or an end, and diamond for a short question.'),
       color: color.describe('#rrggbb. Default: a light color for each kind.'),

@@ -16,6 +16,7 @@ const unless = (...statuses: number[]) => (error: unknown) => {
 
 export async function listBoards({ weft }: Run, input: Inputs['list_boards']): Promise<string> {
   const { items, next } = await weft.listRooms({ ...input, limit: 100 })
+  if (items.length === 0 && !next && input.prefix) return `No boards with the prefix ${quote(input.prefix)}. Case matters. To see all boards, leave out the prefix.`
   return lines(
     items.length === 0 && !next && 'No boards. A person has to create one in the app, and the API key must be valid for it.',
     ...items.map(({ id, sessions, lastChange }) => `${quote(id)}: ${sessions} connected${lastChange ? `, last changed ${lastChange}` : ''}`),

@@ -36,7 +36,10 @@ function applyEdit(board: Board, edit: Edit, resolve: (id: string) => string, ta
     return id
   }
   if (edit.op === 'remove') return board.remove(edit.ids.map(target))
-  if (edit.op === 'move') return board.move(edit.ids.map(target), { dx: edit.dx, dy: edit.dy })
+  if (edit.op === 'move') {
+    if ((edit.dx ?? edit.dy) === undefined) throw new TypeError('move needs dx or dy; to put a shape at x and y or into a frame, use update')
+    return board.move(edit.ids.map(target), { dx: edit.dx, dy: edit.dy })
+  }
   if (edit.op === 'group') {
     const { id, text, columns, inPlace, x, y } = edit
     return board.group(edit.ids.map(target), { id, text, columns, inPlace, x, y })
