@@ -68,7 +68,8 @@ func OpenRoomFile(path string) (*Folder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the file %q cannot be read: %w", path, err)
 	}
-	return &Folder{log: log, dir: filepath.Dir(target), files: map[string]string{id: filepath.Base(target)}}, nil
+	files := map[string]string{id: filepath.Base(target)}
+	return &Folder{log: log, dir: filepath.Dir(target), files: files, unsettled: lacksLog(filepath.Clean(dir))}, nil
 }
 
 func (f *Folder) open() error {
@@ -158,7 +159,8 @@ func (f *Folder) Rooms() []string {
 }
 
 // NotAllSaved reports whether the last process exited without saving all rooms, or without
-// recording that it had, and left no whole write-ahead log.
+// recording that it had, and left no whole write-ahead log. For a view of one file, it reports
+// only that the log of such a process is missing.
 func (f *Folder) NotAllSaved() bool { return f.unsettled }
 
 // Load reads a room. It returns nil, nil if the room does not exist or was deleted. Errors name the

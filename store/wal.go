@@ -49,3 +49,14 @@ func readLog(dir string) (*wal.Tails, error) {
 	ctx := context.Background()
 	return wal.Read(ctx, readHome(dir, usage{}).Last(ctx))
 }
+
+// lacksLog reports whether a folder is known to have unsaved changes in a log that [readLog] does not find.
+func lacksLog(dir string) bool {
+	file, _, err := openRegular(filepath.Join(dir, lockName), os.O_RDONLY)
+	if err != nil {
+		return false
+	}
+	defer file.Close() //nolint:errcheck // it was only read
+	last, err := readUsage(file)
+	return err == nil && readHome(dir, last).CheckLast(context.Background(), nil) != nil
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -55,9 +56,9 @@ func withField(err error) error {
 
 // readDocument reads a file to restore from. It rejects a file without a document, or that of a deleted room, which
 // would delete everything.
-func readDocument(ctx context.Context, name string) (s *room.Snapshot, err error) {
+func readDocument(ctx context.Context, name string, stderr io.Writer) (s *room.Snapshot, err error) {
 	if inDataFolder(name) {
-		s, err = readWithLog(ctx, name)
+		s, err = readWithLog(ctx, name, stderr)
 	} else {
 		s, err = readRoomFile(name)
 	}
@@ -79,8 +80,18 @@ func readRoomFile(name string) (*room.Snapshot, error) {
 	return s, nil
 }
 
-func readWithLog(ctx context.Context, name string) (*room.Snapshot, error) {
+// openRoomFile opens the file of one room, and warns if its folder's write-ahead log is missing.
+func openRoomFile(name string, stderr io.Writer) (*store.Folder, error) {
 	file, err := store.OpenRoomFile(name)
+	if err == nil && file.NotAllSaved() {
+		fmt.Fprintf(stderr, "weft: %s may lack the room's last changes, because the write-ahead log of its folder is missing; "+
+			"see docs/backup.md#copies-of-a-data-folder\n", name)
+	}
+	return file, err
+}
+
+func readWithLog(ctx context.Context, name string, stderr io.Writer) (*room.Snapshot, error) {
+	file, err := openRoomFile(name, stderr)
 	if err != nil {
 		return nil, err
 	}

@@ -126,7 +126,7 @@ func openImport(path string, stderr io.Writer) (from transfer.Source, close func
 	if info, err := os.Stat(path); err == nil && info.IsDir() || err != nil && !inDataFolder(path) {
 		return openSource(path, stderr)
 	}
-	file, err := store.OpenRoomFile(path)
+	file, err := openRoomFile(path, stderr)
 	if err != nil {
 		return from, nil, err
 	}
@@ -171,7 +171,7 @@ func (p program) restore() cli.Command {
 		case file == "":
 			return settings.Misused("one of these is required: --at MOMENT, --version NAME or --file FILE")
 		}
-		s, err := readDocument(ctx, file)
+		s, err := readDocument(ctx, file, p.Stderr)
 		if err != nil {
 			return err
 		}

@@ -145,6 +145,29 @@ func TestRestoreFromAFileReadsTheLogBesideIt(t *testing.T) {
 	}
 }
 
+func TestCommandsWarnOfAFileWithoutItsLog(t *testing.T) {
+	live, backup := t.TempDir(), t.TempDir()
+	exits(t, 0, "import", roomFile(t, "board", "saved"), "--data-dir", live)
+	s := weft.Launch(t, nil, "--dev", "--data-dir", live).Ready(t)
+	note(t, s, "board", "logged")
+	must(t, os.CopyFS(backup, os.DirFS(live)))
+	stops(t, s)
+	warns := func(dir string, want bool) {
+		t.Helper()
+		for _, command := range [][]string{{"import"}, {"restore", "board", "--file"}} {
+			said := exits(t, 0, append(command, filepath.Join(dir, "board.json"), "--data-dir", t.TempDir())...)
+			if strings.Contains(said, "log of its folder is missing") != want {
+				t.Errorf("%s said %q; want a warning: %t", command[0], said, want)
+			}
+		}
+	}
+	warns(backup, false)
+	must(t, os.RemoveAll(filepath.Join(backup, ".weft.wal")))
+	warns(backup, true)
+	must(t, os.RemoveAll(filepath.Join(live, ".weft.wal")))
+	warns(live, false) // a clean stop has saved everything
+}
+
 func TestLogInAFolderOfItsOwnIsFoundOrMissed(t *testing.T) {
 	root, crashed := t.TempDir(), t.TempDir()
 	dir := filepath.Join(root, "data")
