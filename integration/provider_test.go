@@ -99,6 +99,7 @@ func TestIdentityProviderRecipe(t *testing.T) {
 			c.send(`{"type":"auth-refresh","token":"` + sign(strings.Replace(claims, `"offline_access", "teacher"`, roles, 1)) + `"}`)
 			greeted(want)
 		}
+		mustDial(t, s.url("7b:maths", "other", sign(strings.Replace(claims, `["7b"]`, `"7b"`, 1)))) // some providers send a single group so
 		for url, status := range map[string]string{
 			s.url("8a:maths", "tab", sign(claims)):                                       "403",
 			s.url("7b:maths", "tab", sign(strings.Replace(claims, "boards", "mail", 1))): "401",

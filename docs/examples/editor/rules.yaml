@@ -5,6 +5,6 @@ extends: woven-canvas
 identity: {user.userId: sub, user.name: name}
 defaultRole: writer
 roles:
-  writer:  {create: true, change: all, delete: all}
   teacher: {create: true, change: all, delete: all, unlock: true}
+  writer:  {create: true, change: all, delete: all}
   student: {create: true, change: own, delete: own}
