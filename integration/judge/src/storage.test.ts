@@ -124,3 +124,14 @@ await test('work that could not be stored is listed too', async () => {
   const tab = await openTab({ browser: { ...newBrowser(), disk: () => Promise.reject(new Error('denied')) }, early: { 'early/Note': {} } })
   assert.deepEqual((await listUnsent(tab.client.keeper.platform, 'ada')).map(({ room }) => room), ['board'])
 })
+
+await test('work that is done while other work is sent counts as unsent', async () => {
+  const browser = newBrowser()
+  const first = await visit(browser, 'first', true)
+  const open = await joinedTab({ browser })
+  const left = sendUnsent(first.client.keeper.platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: () => 'opaque' })
+  await pass(0)
+  await open.set(note, { x: 5 })
+  first.end(1006)
+  assert.deepEqual((await left).map(({ room }) => room), ['first', 'board'])
+})

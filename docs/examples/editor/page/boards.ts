@@ -13,9 +13,11 @@ const link = (board: Board) => `/?room=${board.room}`
 /** Leaves no board in this browser, and loses no work without asking. */
 async function logOut(url: string, user: User, boards: Board[]) {
   const getToken = async (room: string) => (await call<Ticket>(`/api/rooms/${encodeURIComponent(room)}/token`)).credentials ?? null
-  const unsent = await sendUnsentWork({ url, user: user.id, getToken, signal: AbortSignal.timeout(30_000) })
-  const titles = unsent.map(({ room }) => `“${boards.find((board) => board.room === room)?.title ?? room}”`)
-  if (unsent.length > 0 && !confirm(`Your last changes to ${titles.join(', ')} could not be saved. Log out and lose them?`)) return
+  const unsaved = new Set<string>()
+  const unsent = await sendUnsentWork({ url, user: user.id, getToken, onRefused: (_, room) => unsaved.add(room), signal: AbortSignal.timeout(30_000) })
+  for (const { room } of unsent) unsaved.add(room)
+  const titles = [...unsaved].map((room) => `“${boards.find((board) => board.room === room)?.title ?? room}”`)
+  if (unsaved.size > 0 && !confirm(`Your last changes to ${titles.join(', ')} could not be saved. Log out and lose them?`)) return
   await call('/logout', 'POST')
   await clearStorage(user.id)
   location.assign('/login.html')

@@ -72,7 +72,7 @@ async function edit() {
     const connection = connect(store, { url, room, getToken, editor, user: user.id })
     showStatus(connection)
     // Until the room has answered, the login's word counts.
-    connection.subscribe(({ status, canWrite }) => (status === 'saved' || status === 'saving') && setReadonly(editor, !canWrite))
+    connection.subscribe(({ status, canWrite }) => status !== 'connecting' && status !== 'offline' && setReadonly(editor, !canWrite))
     connection.subscribe(({ reason }) => reason === 'deleted' && void getToken().catch(notify))
     return connection
   })

@@ -46,6 +46,9 @@ await test('editing with the browser module', async (t) => {
     await ada.page.screenshot({ path: '../screenshots/typing.png' })
     await ada.clickAway()
     assertAlike(await ada.sees(), typed, 'the end of the editing has changed the note')
+    await ada.drag([650, 150], [660, 160], [650, 250])
+    await ada.press('Control', 'z')
+    assertAlike(await ada.sees(), typed, 'a drag right afterwards is no step of its own')
     await ada.press('Control', 'z')
     assertAlike(await ada.sees(), before, 'the undo has left something')
     await ada.press('Control', 'y')
@@ -62,6 +65,18 @@ await test('editing with the browser module', async (t) => {
     await reads(ada, 'Minutes: ship!')
     await keyboard.type(' it')
     await reads(viewer, 'Minutes: ship it!')
+  })
+
+  await t.test("a backend's long text in an open note is no step of the user's", async () => {
+    await newBoard('rewritten')
+    await openNote()
+    await site.patch(ada.room, { 'note/text': { content: '<p>line</p>'.repeat(10) } })
+    await eventually(async () => assert.ok(((await stored())['note/block'].size as number[])[1] > 300))
+    const rewritten = await ada.sees()
+    await ada.clickAway()
+    await ada.pause()
+    await ada.press('Control', 'z')
+    assertAlike(await ada.sees(), rewritten, 'the undo has changed the note')
   })
 
   await t.test('an input method is not interrupted', async () => {

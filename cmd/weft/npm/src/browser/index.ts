@@ -37,7 +37,7 @@ export function connect(store: object, options: Options): Room {
 
 /** Lists the boards on which this browser holds a user's unsent edits, or those of all users, oldest first. */
 export function listUnsentWork(user?: string): Promise<UnsentWork[]> {
-  return listUnsent(browser(), user === undefined ? undefined : String(user))
+  return listUnsent(browser(), user)
 }
 
 /** Sends a user's unsent edits on all boards without opening them, and returns the boards whose work is still unsent. */

@@ -104,10 +104,9 @@ export function insidesOf(canvasStore: object) {
 
     tellHistory: (mutations: Mutation[]): void => adapters.slice(1).forEach((adapter) => adapter.push(mutations)),
 
-    /** Ends the current step of the undo history, unless that step has created this component. */
-    endStepUnlessItCreates(key: string): void {
-      if (!store.historyAdapter?.pendingForward[key]?._exists) store.historyAdapter?.commitPendingDelta()
-    },
+    /** Reports whether the current step of the undo history has created a component. */
+    stepCreates: (key: string): boolean => store.historyAdapter?.pendingForward[key]?._exists === true,
+    endStep: (): void => store.historyAdapter?.commitPendingDelta(),
 
     idOf: (entity: number): string | undefined => ecs.entityToStableId.get(entity),
     hasEntity: (id: string): boolean => ecs.stableIdToEntity.has(id),

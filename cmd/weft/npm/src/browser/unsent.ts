@@ -10,6 +10,11 @@ import type { SendOptions, UnsentWork } from './types.js'
 
 const lastChange = (edits: Edit[]) => edits.reduce((latest, { time }) => Math.max(latest, time), 0)
 
+function userIdOf(caller: string, user: unknown): string {
+  if (typeof user !== 'string' && typeof user !== 'number') throw new TypeError(`weft: ${caller}() needs user, the user's id`)
+  return String(user)
+}
+
 /** Stores the last edits of this page's open rooms, and returns the work that cannot be stored. */
 async function storeOpenRooms(wanted?: string): Promise<UnsentWork[]> {
   const unstored: UnsentWork[] = []
@@ -26,7 +31,8 @@ async function storeOpenRooms(wanted?: string): Promise<UnsentWork[]> {
   return unstored
 }
 
-export async function listUnsent(platform: Platform, wanted?: string): Promise<UnsentWork[]> {
+export async function listUnsent(platform: Platform, ofUser?: string): Promise<UnsentWork[]> {
+  const wanted = ofUser === undefined ? undefined : userIdOf('listUnsentWork', ofUser)
   const unsent = await storeOpenRooms(wanted)
   const disk = await platform.disk().catch(() => undefined)
   if (!disk) return unsent
@@ -43,16 +49,22 @@ export async function listUnsent(platform: Platform, wanted?: string): Promise<U
 }
 
 export async function sendUnsent(platform: Platform, options: SendOptions): Promise<UnsentWork[]> {
-  if (options?.user === undefined || options.user === null) throw new TypeError("weft: sendUnsentWork() needs user, the user's id")
+  const user = userIdOf('sendUnsentWork', options?.user)
+  if (options.signal && !options.signal.addEventListener) throw new TypeError('weft: signal must be an AbortSignal, such as AbortSignal.timeout(30_000)')
   checkAccess('sendUnsentWork', options)
-  async function deliver({ user, room }: UnsentWork) {
+  async function deliver({ room }: UnsentWork) {
     const disk = await platform.disk()
     return new Courier(platform, disk, { user, room, prefix: prefixOf(user, room) }, options).deliver().finally(() => disk.close())
   }
   const left: UnsentWork[] = []
-  for (const work of await listUnsent(platform, String(options.user))) {
+  const found = await listUnsent(platform, user)
+  for (const work of found) {
     const problem = work.problem ?? (await deliver(work).catch((error: unknown) => `storage: ${String(error)}`))
     if (problem) left.push({ ...work, problem })
+  }
+  for (const work of await listUnsent(platform, user)) {
+    const isNew = !found.some(({ room, editedAt }) => room === work.room && editedAt >= work.editedAt)
+    if (isNew && !left.some(({ room }) => room === work.room)) left.push({ problem: 'edited: the user has changed this board meanwhile', ...work })
   }
   return left
 }

@@ -41,7 +41,7 @@ export class WovenEditor {
 
   /** Returns the changes that were kept back and are worth sending. Unless they are wanted `now`, they must have come to rest. */
   takeSettled(now: boolean): Patch {
-    return this.#arrows.takeSettled(now)
+    return { ...this.#arrows.takeSettled(now), ...this.#typing.takeGrowth() }
   }
 
   /** Begins a frame, and reports whether it may draw these keys. */

@@ -9,6 +9,7 @@ interface Fragment {
 /** A state of the text. It never changes. */
 export interface Doc {
   content: Fragment
+  textContent: string
   slice(from: number, to: number): unknown
   textBetween(from: number, to: number): string
 }

@@ -2,7 +2,7 @@
 //
 // The editor replaces an open text, and loses the caret, whenever the world's text changes to anything else. So while a text is open,
 // the world has exactly that text's HTML, and the room's changes go into the open text first.
-import type { Fields } from '../patch.js'
+import type { Fields, Patch } from '../patch.js'
 import type { Host } from './host.js'
 import { bytesOf, cutToFit, setHtml } from './richtext.js'
 import type { Doc, Tiptap } from './richtext.js'
@@ -18,6 +18,8 @@ interface OpenText {
   box: Element | null
   /** The state that the world has. */
   saved: Doc
+  /** Whether the room has changed the text since its size was measured. */
+  rewritten?: boolean
 }
 
 type Pair = [number, number]
@@ -65,14 +67,17 @@ export class Typing {
     this.#close()
     this.#open = { id, text, box: element.closest('.wov-sticky-note, .wov-text-block'), saved: text.state.doc }
     // Placing a note and writing on it are one step.
-    this.host.world.endStepUnlessItCreates(`${id}/block`)
+    if (!this.host.world.stepCreates(`${id}/block`)) this.host.world.endStep()
     text.on('update', () => queueMicrotask(() => this.host.capture()))
     // The room's text may be waiting for the input method.
     element.addEventListener('compositionend', () => this.host.redraw(`${id}/text`))
   }
 
   #close(): void {
-    if (this.#open) this.host.redraw(`${this.#open.id}/text`)
+    if (!this.#open) return
+    this.host.redraw(`${this.#open.id}/text`)
+    // The editor has yet to clear or remove a blank text, which belongs to the same step.
+    if (this.#open.saved.textContent.trim()) this.host.world.endStep()
     this.#open = undefined
   }
 
@@ -81,7 +86,7 @@ export class Typing {
     if (this.#open?.text.isDestroyed) this.#close()
     const open = this.#open
     if (!open || open.saved === open.text.state.doc) return
-    const { id, text, box } = open
+    const { id, text } = open
     const { world } = this.host
     if (bytesOf(text) > this.#mostBytes) {
       if (text.view.composing) return
@@ -94,8 +99,22 @@ export class Typing {
     }
     open.saved = text.state.doc
     world.edit(`${id}/text`, { content: text.getHTML() })
-    const growth = box && world.has(id, 'block') && fitted(world.state[`${id}/block`]!, box)
+    const growth = this.#growthOf(open)
     if (growth) world.edit(`${id}/block`, growth)
+  }
+
+  #growthOf({ id, box }: OpenText): Fields | undefined {
+    const { world } = this.host
+    return box && world.has(id, 'block') ? fitted(world.state[`${id}/block`]!, box) : undefined
+  }
+
+  /** Returns the size for a text that the room has changed. Otherwise the editor would write it at the end, as the user's step. */
+  takeGrowth(): Patch {
+    const open = this.#open
+    if (!open?.rewritten) return {}
+    open.rewritten = false
+    const growth = this.#growthOf(open)
+    return growth ? { [`${open.id}/block`]: growth } : {}
   }
 
   show(key: string, data: Fields): Fields {
@@ -106,6 +125,7 @@ export class Typing {
     if (content === shown || typeof content !== 'string') return data
     if (open.text.view.composing) return { ...data, content: shown }
     setHtml(open.text, content)
+    open.rewritten ||= open.saved !== open.text.state.doc
     open.saved = open.text.state.doc
     return { ...data, content: open.text.getHTML() }
   }
