@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/flow"
@@ -39,17 +40,23 @@ type Link[W any] interface {
 	Together(a, b W) bool
 }
 
+// RequestTimeLimit is how long the API waits for a room's answer. A room's owner does not learn when a request on
+// another node ends, so it abandons a search after this time.
+const RequestTimeLimit = 30 * time.Second
+
 type pendingDiff[W comparable] struct {
 	room    string
 	diff    *output.Diff
 	first   W
 	waiters map[W]bool // guarded by Diffs.mu
 	cancel  context.CancelFunc
+
+	narrowed *output.Diff // diff after its search; owned by the build
 }
 
 // Want schedules a diff for a recipient, in place of any that it is waiting for in that room. If that
 // starts a build, Want returns a channel that is closed once the diff is sent or abandoned. It is
-// abandoned when ctx ends or no one waits for it any more.
+// abandoned when ctx ends or no one waits for it any more, and a search also after [RequestTimeLimit].
 func (d *Diffs[W]) Want(ctx context.Context, room string, diff *output.Diff, who W) (over <-chan struct{}) {
 	d.Cancel(room, who)
 	d.mu.Lock()
@@ -61,11 +68,16 @@ func (d *Diffs[W]) Want(ctx context.Context, room string, diff *output.Diff, who
 		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	p, done := &pendingDiff[W]{room, diff, who, map[W]bool{who: true}, cancel}, make(chan struct{})
+	p := &pendingDiff[W]{room: room, diff: diff, first: who, waiters: map[W]bool{who: true}, cancel: cancel}
+	done := make(chan struct{})
 	d.pending = append(d.pending, p)
 	d.Go(func() {
 		defer close(done)
 		defer cancel()
+		if output.IsSearch(diff) {
+			limit := time.AfterFunc(RequestTimeLimit, func() { d.Cancel(room, who) })
+			defer limit.Stop()
+		}
 		for !d.build(ctx, p) && ctx.Err() == nil {
 		}
 	})
@@ -116,13 +128,22 @@ func (d *Diffs[W]) build(ctx context.Context, p *pendingDiff[W]) (built bool) {
 	claim := d.Budget.Claim(budget.Sending).For(p.room)
 	defer claim.Free()
 	size := 0
-	if !compute(ctx, d.CPU, flow.Work(p.room, p.diff.Bound()), func() { size = p.diff.Size() }) || !claim.Grow(ctx.Done(), size) {
+	var err error
+	measure := func() {
+		if p.narrowed == nil {
+			p.narrowed, err = output.Narrow(ctx, p.diff)
+		}
+		if err == nil {
+			size = p.narrowed.Size()
+		}
+	}
+	if !compute(ctx, d.CPU, flow.Work(p.room, p.diff.Bound()), measure) || err != nil || !claim.Grow(ctx.Done(), size) {
 		return false
 	}
 	var f protocol.Frame
 	compute(ctx, d.CPU, flow.Work(p.room, size), func() {
 		if built = d.Link == nil || !d.Link.Behind(p.first); built {
-			f = p.diff.Frame()
+			f = p.narrowed.Frame()
 		}
 	})
 	if !built {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/output"
@@ -71,4 +72,27 @@ func TestSlowRecipientsDelayOnlyThemselves(t *testing.T) {
 		expect("slow 1", "slow 2")
 		tasks.Wait()
 	})
+}
+
+func TestSearchEndsWithItsOwnerOrItsTimeLimit(t *testing.T) {
+	endless := func(ctx context.Context, _ *document.Snapshot) (*document.Snapshot, error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	for _, life := range []time.Duration{time.Second, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			cpu, release := heldCPU(t)
+			release()
+			owner, cancel := context.WithTimeout(t.Context(), life)
+			defer cancel()
+			var tasks sync.WaitGroup
+			d := Diffs[string]{CPU: cpu, Go: tasks.Go, Send: func(string, []string, protocol.Frame) { t.Error("an unfinished search was sent") }}
+			began := time.Now()
+			d.Want(owner, "r", output.PartDiff(new(document.Snapshot), endless), "a")
+			tasks.Wait()
+			if took := time.Since(began); took != min(life, RequestTimeLimit) || owner.Err() == nil && d.Len() != 0 {
+				t.Errorf("an owner that lives for %v has searched for %v, and has %d diffs pending", life, took, d.Len())
+			}
+		})
+	}
 }

@@ -117,11 +117,18 @@ func (q *Query) hasComponents(components []*document.Component) bool {
 }
 
 // Narrow returns a part of s in which the query gives the same result, so that only this part need go to another node.
-func (q *Query) Narrow(s *document.Snapshot) *document.Snapshot {
+// It fails only if ctx ends.
+func (q *Query) Narrow(ctx context.Context, s *document.Snapshot) (*document.Snapshot, error) {
 	var needed []*document.Component
 	hasText := q.textMatcher()
-	found, _ := q.Find(context.Background(), s) // this context never ends
+	found, err := q.Find(ctx, s)
+	if err != nil {
+		return nil, err
+	}
 	for _, e := range found {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
 		before := len(needed)
 		for _, c := range e.Components {
 			if _, name := split(c); q.Components[name] || q.chosen(c) != nil || q.Text != "" && hasText(c) {
@@ -132,7 +139,7 @@ func (q *Query) Narrow(s *document.Snapshot) *document.Snapshot {
 			needed = append(needed, e.Components[0])
 		}
 	}
-	return document.Excerpt(s, needed)
+	return document.Excerpt(s, needed), nil
 }
 
 // chosen returns the part of a component that the query asks for, without _exists, or nil.

@@ -43,7 +43,16 @@ func TestNarrowKeepsOnlyWhatTheResultNeeds(t *testing.T) {
 			}
 			return string(b)
 		}
-		part, err := document.ParseSnapshot(document.AppendJSON(nil, q.Narrow(whole)))
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := q.Narrow(ended, whole); err == nil && components > 0 {
+			t.Errorf("%+v: the search has outlived its context", q)
+		}
+		narrowed, err := q.Narrow(t.Context(), whole)
+		if err != nil {
+			t.Fatal(err)
+		}
+		part, err := document.ParseSnapshot(document.AppendJSON(nil, narrowed))
 		if err != nil {
 			t.Fatal(err)
 		}

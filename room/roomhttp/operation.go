@@ -75,7 +75,7 @@ type types map[string]any
 func asJSON(value any) types { return types{"application/json": value} }
 
 // timeLimit is how long an operation may wait for rooms.
-const timeLimit = 30 * time.Second
+const timeLimit = driver.RequestTimeLimit
 
 // exchange is one request and its response.
 type exchange struct {

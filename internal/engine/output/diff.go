@@ -2,6 +2,7 @@ package output
 
 import (
 	"bytes"
+	"context"
 	"slices"
 	"sync"
 
@@ -21,8 +22,8 @@ type Diff struct {
 	// These are for DiffDocument.
 	snapshot *document.Snapshot
 	catchUp  CatchUp
-	whole    bool                      // build the snapshot's JSON instead of a message
-	part     func() *document.Snapshot // if set, its JSON is built instead
+	whole    bool   // build the snapshot's JSON instead of a message
+	part     Search // if set, [Narrow] applies it to the snapshot
 
 	// These are for the other kinds.
 	size, parts int
@@ -39,9 +40,27 @@ func WholeDiff(s *document.Snapshot) *Diff { return &Diff{snapshot: s, whole: tr
 // CatchUpDiff returns a Diff for the message that answers a reconnect.
 func CatchUpDiff(s *document.Snapshot, c CatchUp) *Diff { return &Diff{snapshot: s, catchUp: c} }
 
-// PartDiff is [WholeDiff] for a part of a snapshot. narrow runs at most once, when the diff is sized or built.
-func PartDiff(s *document.Snapshot, narrow func(*document.Snapshot) *document.Snapshot) *Diff {
-	return &Diff{snapshot: s, whole: true, part: sync.OnceValue(func() *document.Snapshot { return narrow(s) })}
+// Search returns the part of a snapshot that a request needs. It fails only if its context ends.
+type Search func(context.Context, *document.Snapshot) (*document.Snapshot, error)
+
+// PartDiff is a [WholeDiff] that [Narrow] reduces to a part of the snapshot.
+func PartDiff(s *document.Snapshot, part Search) *Diff {
+	return &Diff{snapshot: s, whole: true, part: part}
+}
+
+// IsSearch reports whether d is a [PartDiff].
+func IsSearch(d *Diff) bool { return d.part != nil }
+
+// Narrow runs the search of a [PartDiff], and returns any other diff as it is. It fails only if ctx ends.
+func Narrow(ctx context.Context, d *Diff) (*Diff, error) {
+	if d.part == nil {
+		return d, nil
+	}
+	part, err := d.part(ctx, d.snapshot)
+	if err != nil {
+		return nil, err
+	}
+	return WholeDiff(part), nil
 }
 
 // DiffKind is the purpose of a [Diff]. A client that joins may need one of each kind.
@@ -62,8 +81,6 @@ func (d *Diff) Frame() protocol.Frame {
 	switch s := d.snapshot; {
 	case d.kind != DiffDocument:
 		return d.frame()
-	case d.part != nil:
-		return WholeDiff(d.part()).Frame()
 	case d.whole:
 		return protocol.Seal(document.AppendJSON(protocol.Begin(s.Size()+64), s))
 	default:
@@ -73,9 +90,6 @@ func (d *Diff) Frame() protocol.Frame {
 
 // Size estimates the message's size in bytes. It may overestimate.
 func (d *Diff) Size() int {
-	if d.part != nil {
-		return max(1, d.part().Size())
-	}
 	if d.kind != DiffDocument || d.whole {
 		return d.Bound()
 	}
