@@ -154,7 +154,7 @@ webhooks:
 
 # What a document may hold; see docs/rules.md. Nodes reload both without a restart.
 rules:
-  # -- (string) The [rules file](../../docs/rules.md), as text (`--set-file rules.content=rules.yaml`) or as a mapping.
+  # -- (string) The [rules file](../../docs/rules.md), as text (`--set-file rules.content=rules.yaml`) or as a mapping. A mapping loses the order of roles, which matters if a token lists several.
   content: null
   # -- The text of the file that the rules name with `schema: schema.json` (`--set-file rules.schema=schema.json`).
   schema: ""
