@@ -184,6 +184,7 @@ func (f *File) open() (err error) {
 		f.notes = append(f.notes, fmt.Sprintf("the file system of the data folder %q cannot %s: the last saves may not survive a power failure", f.dir, strings.Join(lacks, " and ")))
 	}
 	if info, err := f.lock.Stat(); err == nil && info.Size() == 0 && awaitsTakeOver(f.dir) {
+		f.home.Bare = hasRoomsWithoutLog(f.dir)
 		if err := f.takeOver(); err != nil {
 			return fmt.Errorf("the data folder %q cannot be taken over: %w", f.dir, err)
 		}

@@ -20,7 +20,7 @@ func readHome(dir string, last usage) wal.Home {
 	return wal.Home{
 		Segments: logIn(dir), ID: url.PathEscape(absolute), Location: absolute, Files: true,
 		Place: string(place), Unsettled: last.Open,
-	}
+	}.AsLogged()
 }
 
 // walHome tells a [room.Manager] where its write-ahead log may be.
@@ -43,6 +43,12 @@ func (f *File) setPlace(ctx context.Context, place string) error {
 }
 
 func logIn(dir string) wal.Segments { return wal.NewFolder(filepath.Join(dir, wal.FolderName)) }
+
+// hasRoomsWithoutLog reports whether a folder that awaits its takeover has rooms, and no log in it.
+func hasRoomsWithoutLog(dir string) bool {
+	files, _ := publishedFiles(dir) // the takeover reports an unreadable folder
+	return len(files) > 0 && !exists(filepath.Join(dir, wal.FolderName))
+}
 
 // readLog reads the write-ahead log of a folder's last node.
 func readLog(dir string) (*wal.Tails, error) {

@@ -53,8 +53,13 @@ type Home struct {
 	// not say. Unsettled means that this node has not stopped cleanly.
 	Place     string
 	Unsettled bool
+	// Bare means that a data folder had rooms, but neither a lock file nor a log.
+	Bare bool
 	// SetPlace records the Place for the next process. It is nil if the storage cannot.
 	SetPlace func(ctx context.Context, place string) error
+	// Preview returns a read-only view of an archive, of that archive's type, in which one room has its changes in the
+	// log. It is nil for other storages.
+	Preview func(ctx context.Context, tails *Tails, id string) (view any, err error)
 }
 
 // Housed lets Weft's own packages reach the [Home] of a storage or an archive's backend, which embeds it, without

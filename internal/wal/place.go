@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // InStorage is the [Home.Place] of a log in [Home.Segments].
@@ -33,6 +35,20 @@ func (h Home) Last(ctx context.Context) Segments {
 		return NewFolder(h.Place)
 	}
 	return h.Segments
+}
+
+// AsLogged returns the home of a data folder under the path by which its last log knows it, if that path leads to the
+// same folder, as through a symbolic link.
+func (h Home) AsLogged() Home {
+	if h.Place == "" || h.Place == InStorage {
+		return h
+	}
+	owner, _ := readRegular(filepath.Join(h.Place, lockName)) // an unreadable file names no folder
+	id, location, _ := strings.Cut(string(owner), " ")
+	if filepath.IsAbs(location) && id == url.PathEscape(location) && NewFolder(location).Is(NewFolder(h.Location)) {
+		h.ID, h.Location = id, location
+	}
+	return h
 }
 
 // CheckLast returns [ErrMissing] if the last node has not stopped cleanly, and its log is neither at [Home.Last] nor in
@@ -94,6 +110,10 @@ func (h Home) Unused(ctx context.Context, place string) (list []Home) {
 
 // Report tells the operator if a node that is about to keep its log at a place lacks or leaves the last node's log.
 func (h Home) Report(ctx context.Context, place string, log *slog.Logger) {
+	if h.Bare {
+		log.Info("the data folder has rooms but no write-ahead log, which is normal for the published server's folder or an export; " +
+			"a copy of a running Weft's folder needs the hidden " + FolderName + " for its last changes: see docs/backup.md#copies-of-a-data-folder")
+	}
 	var next *Folder
 	if place != "" && place != InStorage {
 		next = NewFolder(place)

@@ -12,9 +12,9 @@ import (
 	"github.com/weftsync/weft/store/archive/internal/rooms"
 )
 
-// Preview returns a read-only view of the archive in which a node has saved one room's changes in the write-ahead log.
-// lost says why the view lacks some of them. Weft's commands call it; other programs cannot.
-func (a *Archive) Preview(ctx context.Context, tails *wal.Tails, id string) (view *Archive, lost, err error) {
+// preview returns a read-only view of the archive in which a node has saved one room's changes in the write-ahead log.
+// lost says why the view lacks some of them.
+func (a *Archive) preview(ctx context.Context, tails *wal.Tails, id string) (view *Archive, lost, err error) {
 	if !tails.Has(id) {
 		return a, nil, nil
 	}
@@ -46,12 +46,19 @@ func (a *Archive) readLog(ctx context.Context) backup.Log {
 	if err != nil {
 		return backup.Log{} // the pass fails for the same reason
 	}
-	tails, err := wal.Read(ctx, a.walHome("", rec).Last(ctx))
+	home := a.walHome("", rec)
+	// A log elsewhere may be intact on its node's machine, but one in the storage is visible from everywhere.
+	if home.Place == wal.InStorage && rec.Holder.Token != "" {
+		if err := home.CheckLast(ctx, nil); err != nil {
+			return backup.Log{Err: err}
+		}
+	}
+	tails, err := wal.Read(ctx, home.Last(ctx))
 	if err != nil {
 		return backup.Log{Err: err}
 	}
 	return backup.Log{Rooms: tails.Rooms(), Err: tails.Damage(), Preview: func(ctx context.Context, id string) (*rooms.Store, error, error) {
-		view, lost, err := a.Preview(ctx, tails, id)
+		view, lost, err := a.preview(ctx, tails, id)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -22,7 +22,14 @@ func (h *leaseholder) walHome() wal.Home {
 
 // walHome describes the log of the node that wrote the record last.
 func (a *Archive) walHome(token string, last format.LeaseRecord) wal.Home {
-	return wal.Home{Segments: wal.HomeUnder(a.store.Backend, token).Segments, ID: a.ID(), Location: a.store.Location, Place: last.Log, Unsettled: !last.Settled()}
+	return wal.Home{
+		Segments: wal.HomeUnder(a.store.Backend, token).Segments, ID: a.ID(), Location: a.store.Location,
+		Place: last.Log, Unsettled: !last.Settled(),
+		Preview: func(ctx context.Context, tails *wal.Tails, id string) (any, error) {
+			view, _, err := a.preview(ctx, tails, id)
+			return view, err
+		},
+	}
 }
 
 // drainWAL saves the changes that a crashed single node has left in its log, for the cluster that follows it.

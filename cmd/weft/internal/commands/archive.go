@@ -47,8 +47,13 @@ func openArchive(ctx context.Context, url string) (a *archive.Archive, close fun
 
 // mentionWAL warns if the archive's node has a write-ahead log that this command cannot find.
 func mentionWAL(ctx context.Context, a *archive.Archive, to io.Writer) {
-	if err := wal.HomeOf(a).CheckLast(ctx, nil); err != nil {
-		fmt.Fprintf(to, "weft: %s; run this command where the node runs, or stop the node cleanly first\n", cli.OneLine(err))
+	home := wal.HomeOf(a)
+	advice := "run this command where the node runs, or stop the node cleanly first"
+	if home.Place == wal.InStorage {
+		advice = "put the log back, or start a node to go on without it"
+	}
+	if err := home.CheckLast(ctx, nil); err != nil {
+		fmt.Fprintf(to, "weft: %s; %s\n", cli.OneLine(err), advice)
 	}
 }
 

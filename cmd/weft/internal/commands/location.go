@@ -267,7 +267,8 @@ func (p *place) sourceAt(ctx context.Context, e pastState, out io.Writer) (from 
 		return from, nil, err
 	}
 	from.Exporter = exportFunc(func(ctx context.Context, id string) (*room.Snapshot, error) {
-		view, _, err := a.Preview(ctx, tails, id)
+		previewed, err := wal.HomeOf(a).Preview(ctx, tails, id)
+		view, _ := previewed.(*archive.Archive)
 		if errors.Is(err, room.ErrBadSnapshot) { // an earlier moment may still be intact
 			view = a
 		} else if err != nil {

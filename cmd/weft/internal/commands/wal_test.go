@@ -192,6 +192,62 @@ func TestLogInAFolderOfItsOwnIsFoundOrMissed(t *testing.T) {
 	contains(t, s.Log.String(), "does not continue")
 }
 
+func TestLogIsFoundByAnotherPathToTheDataFolder(t *testing.T) {
+	for _, nodeUsesLink := range []bool{false, true} {
+		root, crashed := t.TempDir(), t.TempDir()
+		link := filepath.Join(t.TempDir(), "a link")
+		must(t, os.Symlink(root, link))
+		first, second := filepath.Join(root, "data"), filepath.Join(link, "data")
+		if nodeUsesLink {
+			first, second = second, first
+		}
+		log := filepath.Join(root, "log")
+		s := weft.Launch(t, nil, "--dev", "--data-dir", first, "--wal", log).Ready(t)
+		note(t, s, "board", "logged")
+		must(t, os.CopyFS(crashed, os.DirFS(root)))
+		stops(t, s)
+		must(t, os.RemoveAll(root))
+		must(t, os.CopyFS(root, os.DirFS(crashed)))
+
+		exportsLoggedRoom(t, "--data-dir", second)
+		s = weft.Launch(t, nil, "--dev", "--data-dir", second, "--wal", log).Ready(t)
+		shows(t, s, "/v1/rooms/board/document", "logged")
+		stops(t, s)
+	}
+}
+
+func TestVerifyFailsOnlyForALogThatBelongsInTheArchive(t *testing.T) {
+	dir := crashedFolder(t, "--archive-url", "--archive-interval", "1h")
+	must(t, os.RemoveAll(filepath.Join(dir, ".weft.wal")))
+	backup := t.TempDir()
+	contains(t, exits(t, 1, "archive", "verify", "--archive-url", dir), "is missing", "put the log back")
+	contains(t, exits(t, 1, "archive", "copy", "--archive-url", dir, "--to", backup), "is missing")
+	exits(t, 0, "archive", "verify", "--archive-url", backup)
+	stops(t, weft.Launch(t, nil, "--dev", "--archive-url", backup).Ready(t))
+
+	// A copy cannot see the log of its original, just like a command on another machine.
+	s := weft.Launch(t, nil, "--dev", "--archive-url", dir, "--wal", t.TempDir()).Ready(t)
+	elsewhere := t.TempDir()
+	must(t, os.CopyFS(elsewhere, os.DirFS(dir)))
+	contains(t, exits(t, 0, "archive", "verify", "--archive-url", elsewhere), "where the node runs")
+	stops(t, s)
+}
+
+func TestNodeMentionsTheLogOnceForRoomsWithoutHiddenFiles(t *testing.T) {
+	mentions := func(dir string, want int) {
+		t.Helper()
+		s := weft.Launch(t, nil, "--dev", "--data-dir", dir).Ready(t)
+		stops(t, s)
+		if got := strings.Count(s.Log.String(), "needs the hidden .weft.wal"); got != want {
+			t.Errorf("%d mentions, want %d: %s", got, want, s.Log.String())
+		}
+	}
+	copied := filepath.Dir(roomFile(t, "board", "saved"))
+	mentions(copied, 1)
+	mentions(copied, 0)
+	mentions(t.TempDir(), 0)
+}
+
 func TestDoctorSaysThatTheLogIsSlow(t *testing.T) {
 	contains(t, doctorOf(t, map[string]string{"/readyz": "ok\nwal: slow: a change has waited 3s"}), "WARNING wal: the write-ahead log is slow", "check its disk")
 }
