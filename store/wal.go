@@ -17,10 +17,14 @@ func readHome(dir string, last usage) wal.Home {
 	// Without the path or the place, only the log in the folder itself is found.
 	absolute, _ := filepath.Abs(dir)
 	place, _ := read(context.Background(), filepath.Join(dir, wal.PlaceName))
-	return wal.Home{
+	home := wal.Home{
 		Segments: logIn(dir), ID: url.PathEscape(absolute), Location: absolute, Files: true,
 		Place: string(place), Unsettled: last.Open,
-	}.AsLogged()
+	}
+	if logged := home.AsLogged(); logged.ID == url.PathEscape(logged.Location) { // otherwise the log is an archive's
+		return logged
+	}
+	return home
 }
 
 // walHome tells a [room.Manager] where its write-ahead log may be.

@@ -75,8 +75,8 @@ func TestSlowRecipientsDelayOnlyThemselves(t *testing.T) {
 }
 
 func TestSearchEndsWithItsOwnerOrItsTimeLimit(t *testing.T) {
-	endless := func(ctx context.Context, _ *document.Snapshot) (*document.Snapshot, error) {
-		<-ctx.Done()
+	endless := func(ctx output.Context, _ *document.Snapshot) (*document.Snapshot, error) {
+		<-ctx.(context.Context).Done()
 		return nil, ctx.Err()
 	}
 	for _, life := range []time.Duration{time.Second, time.Hour} {

@@ -3,7 +3,6 @@ package search
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 
@@ -65,7 +64,7 @@ const AfterEmpty = "\x00"
 
 // Find returns the first entities that match, in the order of their ids. It fails only if ctx ends. It goes through the
 // whole document, so a host calls it during a turn on its CPU.
-func (q *Query) Find(ctx context.Context, s *document.Snapshot) (found []Entity, err error) {
+func (q *Query) Find(ctx Context, s *document.Snapshot) (found []Entity, err error) {
 	hasText := q.textMatcher()
 	var components []*document.Component
 	for rest := q.candidates(s); len(rest) > 0 && len(found) < q.Limit; {
@@ -116,9 +115,12 @@ func (q *Query) hasComponents(components []*document.Component) bool {
 	return n == len(q.Components)
 }
 
+// Context is the part of a context.Context that a search needs. The engine, which holds searches, has no more of it.
+type Context = interface{ Err() error }
+
 // Narrow returns a part of s in which the query gives the same result, so that only this part need go to another node.
 // It fails only if ctx ends.
-func (q *Query) Narrow(ctx context.Context, s *document.Snapshot) (*document.Snapshot, error) {
+func (q *Query) Narrow(ctx Context, s *document.Snapshot) (*document.Snapshot, error) {
 	var needed []*document.Component
 	hasText := q.textMatcher()
 	found, err := q.Find(ctx, s)

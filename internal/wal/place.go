@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,7 +44,7 @@ func (h Home) AsLogged() Home {
 	}
 	owner, _ := readRegular(filepath.Join(h.Place, lockName)) // an unreadable file names no folder
 	id, location, _ := strings.Cut(string(owner), " ")
-	if filepath.IsAbs(location) && id == url.PathEscape(location) && NewFolder(location).Is(NewFolder(h.Location)) {
+	if filepath.IsAbs(location) && NewFolder(location).Is(NewFolder(h.Location)) {
 		h.ID, h.Location = id, location
 	}
 	return h

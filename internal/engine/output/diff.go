@@ -2,7 +2,6 @@ package output
 
 import (
 	"bytes"
-	"context"
 	"slices"
 	"sync"
 
@@ -40,8 +39,11 @@ func WholeDiff(s *document.Snapshot) *Diff { return &Diff{snapshot: s, whole: tr
 // CatchUpDiff returns a Diff for the message that answers a reconnect.
 func CatchUpDiff(s *document.Snapshot, c CatchUp) *Diff { return &Diff{snapshot: s, catchUp: c} }
 
+// Context is the part of a context.Context that says whether it has ended. The engine knows no clock.
+type Context = interface{ Err() error }
+
 // Search returns the part of a snapshot that a request needs. It fails only if its context ends.
-type Search func(context.Context, *document.Snapshot) (*document.Snapshot, error)
+type Search func(Context, *document.Snapshot) (*document.Snapshot, error)
 
 // PartDiff is a [WholeDiff] that [Narrow] reduces to a part of the snapshot.
 func PartDiff(s *document.Snapshot, part Search) *Diff {
@@ -52,7 +54,7 @@ func PartDiff(s *document.Snapshot, part Search) *Diff {
 func IsSearch(d *Diff) bool { return d.part != nil }
 
 // Narrow runs the search of a [PartDiff], and returns any other diff as it is. It fails only if ctx ends.
-func Narrow(ctx context.Context, d *Diff) (*Diff, error) {
+func Narrow(ctx Context, d *Diff) (*Diff, error) {
 	if d.part == nil {
 		return d, nil
 	}
