@@ -77,6 +77,10 @@ export const table = {
     limit: 'a page has overwritten a lost value with an offline edit that is refused',
     room: (finding) => signs.hiddenByRefusedEdit(finding) || signs.hiddenInEarlierAnswer(finding) || signs.hidLostLock(finding),
   },
+  'lost-entity-unlocked': {
+    limit: 'a page takes an entity out of a locked layer while offline, and the room has lost that entity',
+    room: signs.resentOutsideLock,
+  },
   'cycle-on-return': {
     limit: 'a page reconnects with a lost or refused parent that forms a cycle with the parents in the room',
     cycle: signs.returnedIntoCycle,
