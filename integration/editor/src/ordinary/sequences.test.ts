@@ -46,6 +46,21 @@ class Sequence {
     await this.compare(user)
   }
 
+  /** A person's drag mostly arrives together with its arrows. After a backend's move, the user's editor always has to route them itself. */
+  async undoAfter(backendMoves: () => Promise<unknown>, room: string) {
+    const [user] = this.users
+    this.log.push(`${user.name}: draw, and undo after a backend's move`)
+    await user.visit(room)
+    this.steps.set(user, new Steps())
+    await this.gesture(user, 'draw')
+    const before = await user.sees()
+    await backendMoves()
+    await eventually(async () => assert.notDeepEqual(await user.sees(), before))
+    await user.pause()
+    await this.takeBack(user, 'undo')
+    await this.compare(user)
+  }
+
   private fits(user: User, move: Move): boolean {
     if (move === 'undo' || move === 'redo') return this.steps.get(user)![move].length > 0
     if (move === 'change boards') return user.room !== this.boards[0]
@@ -107,8 +122,9 @@ class Sequence {
 async function playSequence(t: TestContext, site: Site, name: string, seed: number, length: number) {
   const random = new Random(seed)
   const boards = [`${name}-${seed}-main`, `${name}-${seed}-side`]
+  const lastBoard = `${name}-${seed}-last`
   const note = (id: string, x: number, y: number) => ({ type: 'note' as const, id, text: id, x, y, width: 110 })
-  for (const room of boards) await site.createBoard(room, [note('a', 80, 80), note('b', 440, 260), note('c', 800, 80), { type: 'arrow', from: 'a', to: 'b' }, { type: 'arrow', from: 'b', to: 'c' }])
+  for (const room of [...boards, lastBoard]) await site.createBoard(room, [note('a', 80, 80), note('b', 440, 260), note('c', 800, 80), { type: 'arrow', from: 'a', to: 'b' }, { type: 'arrow', from: 'b', to: 'c' }])
   const users = [await site.open(t, 'ada'), await site.open(t, 'bob'), await site.open(t, 'cleo')]
   const witness = await site.open(t, 'fresh')
   for (const user of users) await user.visit(boards[0])
@@ -119,6 +135,7 @@ async function playSequence(t: TestContext, site: Site, name: string, seed: numb
   try {
     for (const [n, move] of moves.entries()) await Promise.all([n === restartAt && site.restartNode(random.below(3), random.oneIn(2) ? 'kill' : 'stop'), sequence.play(move)])
     while (users.some(({ line }) => line.isCut)) await sequence.play('come online')
+    await sequence.undoAfter(() => site.patch(lastBoard, { 'b/block': { position: [440, 460] } }), lastBoard)
     assert.ok(sequence.counts.gestures >= length / 5, 'most gestures have missed')
   } catch (error) {
     t.diagnostic(sequence.log.join('; '))
