@@ -17,7 +17,11 @@ export class User {
     readonly page: Page,
     readonly line: Line,
   ) {
-    page.on('pageerror', (error) => this.errors.push(error instanceof Error ? `${error.message} ${error.stack}` : String(error)))
+    page.on('pageerror', (error) => {
+      const text = error instanceof Error ? `${error.message} ${error.stack}` : String(error)
+      // Firefox also reports the web fonts that the site keeps the editor from loading.
+      if (!/^Content-Security-Policy:.*fonts/.test(text)) this.errors.push(text)
+    })
   }
 
   get url(): string {
