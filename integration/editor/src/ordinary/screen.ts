@@ -14,7 +14,9 @@ export interface Sight {
 export type Screen = Record<string, Sight | undefined>
 
 /** Runs in a page. The store supplies only the ids. */
-export function readScreen(): Screen {
+export async function readScreen(): Promise<Screen> {
+  // An arrow learns its size from such an observer, in a frame of the browser that the probe does not drive.
+  await new Promise<void>((painted) => new ResizeObserver((_, observer) => painted(observer.disconnect())).observe(document.querySelector('#editor')!))
   const screen: Screen = {}
   for (const block of Array.from(document.querySelectorAll<HTMLElement>('.wov-block'))) {
     const id = window.board!.store.ecsAdapter.entityToStableId.get(Number(block.dataset.entityId))

@@ -72,7 +72,8 @@ export async function startSite(t: TestContext, browserName = 'chromium') {
     async open(t: TestContext, name: string, { profile, host = '127.0.0.1' }: { profile?: BrowserContext; host?: string } = {}): Promise<User> {
       const line = await Line.to(() => setup.ports[turn++ % setup.ports.length])
       const context = profile ?? (await browser.createBrowserContext())
-      const user = new User(name, await context.newPage(), line)
+      // A tab in the background is not painted.
+      const user = new User(name, await context.newPage({ type: 'window' }), line)
       t.after(() => line.close())
       if (!profile) t.after(() => browser.connected && context.close())
       await user.page.goto(`http://${host}:${(backend.address() as AddressInfo).port}/`)
