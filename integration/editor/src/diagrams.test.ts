@@ -12,7 +12,7 @@ import { Person } from './person'
 import type { Components } from './probe'
 
 /** The editor gets its font from the web. Without that font, the browser uses its own. */
-const figtree = readFileSync('node_modules/@fontsource/figtree/files/figtree-latin-400-normal.woff2', 'base64')
+const figtree = readFileSync('../editor/node_modules/@fontsource/figtree/files/figtree-latin-400-normal.woff2', 'base64')
 
 /** Returns the corners of every arrow on the board. */
 function pathsIn(state: Components): Record<string, string> {

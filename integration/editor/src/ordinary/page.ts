@@ -21,6 +21,7 @@ let mounted: App | undefined
 
 const app = {
   weft,
+  errors: [] as string[],
   refusals: [] as weft.Refusal[],
   states: [] as weft.State[],
   token: async (room: string, user: string) => (await fetch(`/token?${new URLSearchParams({ room, user })}`)).text(),
@@ -45,3 +46,6 @@ const app = {
   },
 }
 window.app = app
+// The driver's own list would also have Firefox's reports of failed sockets and blocked fonts.
+addEventListener('error', ({ message }) => app.errors.push(message))
+addEventListener('unhandledrejection', ({ reason }) => app.errors.push(String(reason)))

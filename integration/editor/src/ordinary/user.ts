@@ -9,20 +9,13 @@ import { readScreen, type Screen } from './screen'
 /** Someone at one tab. Unlike `Person`, it uses Puppeteer, which can also drive a Firefox from Debian. */
 export class User {
   room = ''
-  readonly errors: string[] = []
   private clicksAway = 0
 
   constructor(
     public name: string,
     readonly page: Page,
     readonly line: Line,
-  ) {
-    page.on('pageerror', (error) => {
-      const text = error instanceof Error ? `${error.message} ${error.stack}` : String(error)
-      // Firefox also reports the web fonts that the site keeps the editor from loading.
-      if (!/^Content-Security-Policy:.*fonts/.test(text)) this.errors.push(text)
-    })
-  }
+  ) {}
 
   get url(): string {
     return `ws://127.0.0.1:${this.line.port}`
@@ -48,12 +41,12 @@ export class User {
 
   async says(status: string) {
     const said = () => this.page.evaluate(() => window.board && document.querySelector('output')!.value)
-    await eventually(async () => assert.equal(await said(), status, `${this.name}'s page does not say "${status}" ${this.errors.join()}`))
+    await eventually(async () => assert.equal(await said(), status, `${this.name}'s page does not say "${status}"`))
   }
 
   async sees(): Promise<Screen> {
     await this.frames(4)
-    assert.deepEqual(this.errors, [], `the page of ${this.name} threw`)
+    assert.deepEqual(await this.page.evaluate(() => window.app.errors), [], `the page of ${this.name} threw`)
     return this.page.evaluate(readScreen)
   }
 
