@@ -139,7 +139,8 @@ func (r *Room) Connect(o ConnectOptions) (Session, error) {
 	if o.OnTokenRefresh == nil {
 		s.Intake.Authorize = r.config.OnTokenRefresh
 	}
-	r.inbound.Granted(&s.Intake.Refresher, &o.Grant)
+	driver.ChooseRole(r.inbound, &o.Grant)
+	r.inbound.Granted(&s.Intake.Refresher, o.Grant)
 	r.mu.Lock()
 	defer r.unlock()
 	if r.closed {

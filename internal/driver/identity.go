@@ -18,8 +18,8 @@ type bearer struct {
 	claims, metadata json.RawMessage
 }
 
-// Granted notes the grant that a session has from its authorizer, and replaces a list of roles by one role.
-func (in *Inbound) Granted(r *Refresher, g *engine.Grant) {
+// ChooseRole replaces a grant's list of roles by one role. It is no method, because those of an Inbound are public.
+func ChooseRole(in *Inbound, g *engine.Grant) {
 	if g.Role == "" && len(g.Roles) > 0 {
 		var defined []string
 		if set := rules.Current(in.config.Rules); set != nil {
@@ -28,6 +28,10 @@ func (in *Inbound) Granted(r *Refresher, g *engine.Grant) {
 		g.Role = rolename.Choose(g.Roles, defined)
 	}
 	g.Roles = nil
+}
+
+// Granted notes the grant that a session has from its authorizer.
+func (in *Inbound) Granted(r *Refresher, g engine.Grant) {
 	if in.config.Rules == nil {
 		return
 	}
@@ -36,7 +40,7 @@ func (in *Inbound) Granted(r *Refresher, g *engine.Grant) {
 			in.config.Logger.Warn("a session was authorized with an unknown role, so enforced rules let it only read", "error", err)
 		})
 	}
-	b := &bearer{engine.AuthorOf(*g), g.Claims, g.Metadata}
+	b := &bearer{engine.AuthorOf(g), g.Claims, g.Metadata}
 	if was := r.bearer.Load(); was != nil {
 		if b.subject = cmp.Or(b.subject, was.subject); b.metadata == nil {
 			b.metadata = was.metadata

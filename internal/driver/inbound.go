@@ -302,7 +302,8 @@ func (r *Refresher) authorize(in *Inbound, s InboundSession, token string) bool 
 	r.forgetLocked()
 	r.mu.Unlock()
 	grant.Subject = engine.AuthorOf(grant)
-	in.Granted(r, &grant)
+	ChooseRole(in, &grant)
+	in.Granted(r, grant)
 	return s.Regrant(grant)
 }
 

@@ -62,7 +62,8 @@ type held struct {
 
 func newSubscriber(e *Edge, p *partition, roomID string, o room.ConnectOptions) *subscriber {
 	s := &subscriber{edge: e, partition: p, client: o.Client, entered: make(chan error, 1), grant: o.Grant}
-	e.inbound.Granted(&s.Intake.Refresher, &s.grant)
+	driver.ChooseRole(e.inbound, &s.grant)
+	e.inbound.Granted(&s.Intake.Refresher, s.grant)
 	s.grant.Claims, s.grant.Subject = nil, engine.AuthorOf(o.Grant)
 	s.Room, s.Session, s.Socket, s.Sending = roomID, cmp.Or(o.ID, room.NewSessionID()), o.Socket, &e.sending
 	s.Intake.Authorize = o.OnTokenRefresh
