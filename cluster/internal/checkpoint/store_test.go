@@ -371,8 +371,8 @@ func testStoreWritesWhatChanged(x *storeTest) {
 			x.Errorf("%s: Redis has %d pages", what, n)
 		}
 	}
-	step("everything", 210, 7000*onePage) // one call is repeated if Redis does not know the script yet
-	step("nothing", 1, 600)
+	step("everything", 210, 7000*onePage)                  // one call is repeated if Redis does not know the script yet
+	step("nothing", 1, 484+format.Newest*len(x.key("v1"))) // a save names a key for each format version
 	sweeps := x.timesCalled("hscan")
 	s.patch(`{"key77777/Shape":{"x":-1}}`)
 	step("a key", 1, onePage+1000)
