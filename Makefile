@@ -490,8 +490,8 @@ release: $(OUT)/linux-amd64/weft $(OUT)/linux-arm64/weft $(foreach p,$(PLATFORMS
 	@cat '$(DIST)/SHA256SUMS'
 
 .PHONY: docs
-docs: ## generate docs/settings.md from the setting definitions
-	go run ./cmd/weft config reference > docs/settings.md
+docs: ## generate docs/reference/settings.md from the setting definitions
+	go run ./cmd/weft config reference > docs/reference/settings.md
 
 .PHONY: clean
 clean: ## remove build output

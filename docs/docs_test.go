@@ -118,10 +118,10 @@ func TestHeadlineFiguresMatchTheBenchmarks(t *testing.T) {
 	if len(figures) == 0 {
 		t.Fatal("the README has no headline figures")
 	}
-	benchmarks := read(t, repository, "docs/benchmarks.md")
+	benchmarks := read(t, repository, "docs/reference/benchmarks.md")
 	for _, figure := range figures {
 		if !strings.Contains(benchmarks, " "+figure) {
-			t.Errorf("the README says %s, and docs/benchmarks.md does not", figure)
+			t.Errorf("the README says %s, and docs/reference/benchmarks.md does not", figure)
 		}
 	}
 }

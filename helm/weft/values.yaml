@@ -159,7 +159,7 @@ rules:
   # -- The text of the file that the rules name with `schema: schema.json` (`--set-file rules.schema=schema.json`).
   schema: ""
 
-# -- Any other setting, by its name in the configuration file, such as `save-interval: 1s`; see docs/settings.md.
+# -- Any other setting, by its name in the configuration file, such as `save-interval: 1s`; see docs/reference/settings.md.
 # Settings controlled by another chart value are rejected here. Cluster settings have no effect with `mode: file`.
 settings: {}
 

@@ -2,7 +2,7 @@
 //
 // Each room has one small head, which is replaced only by compare-and-swap and never deleted. Its snapshots and
 // segments are immutable, and count only if the head references them. One lease record, which messages call the marker,
-// identifies the archive and names the node or cluster that writes it. docs/archive-format.md describes the objects.
+// identifies the archive and names the node or cluster that writes it. docs/reference/archive-format.md describes the objects.
 //
 // This package decides what a write stores and how long history is kept. It builds on the internal packages format
 // (keys and bytes), objects and rooms (reads and writes), lease, repair and backup.

@@ -56,8 +56,8 @@ func TestSettingsReferenceIsCurrent(t *testing.T) {
 	if code != cli.ExitOK || stderr != "" {
 		t.Fatalf("status %d: %s", code, stderr)
 	}
-	got, err := os.ReadFile("../../../../docs/settings.md")
+	got, err := os.ReadFile("../../../../docs/reference/settings.md")
 	if err != nil || string(got) != want {
-		t.Errorf("docs/settings.md is out of date, run `make docs` (%v)", err)
+		t.Errorf("docs/reference/settings.md is out of date, run `make docs` (%v)", err)
 	}
 }

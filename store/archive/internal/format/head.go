@@ -1,4 +1,4 @@
-// Package format defines the keys and the bytes of an archive's objects, as docs/archive-format.md specifies them. It
+// Package format defines the keys and the bytes of an archive's objects, as docs/reference/archive-format.md specifies them. It
 // does no I/O.
 //
 // Start with [Head], the only mutable object of a room. A head references immutable objects: a [Snapshot] holds a whole
