@@ -104,7 +104,14 @@ func TestReadmeListsEveryPage(t *testing.T) {
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("%d pages, error %v", len(pages), err)
 	}
-	for _, page := range pages {
+	reference, err := fs.Glob(repository, "docs/reference/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, page := range slices.Concat(pages, reference) {
+		if strings.Contains(read(t, repository, page), "This page has moved") {
+			continue
+		}
 		if !strings.Contains(readme, "]("+page+") |") {
 			t.Errorf("the README's table of pages lacks %s", page)
 		}
