@@ -440,7 +440,7 @@ cluster: build ## run Redis, three nodes and a load balancer locally, with the p
 .PHONY: compose
 compose: image .env ## start compose.yaml: two nodes, a load balancer, Redis and Postgres (needs Docker Compose, openssl)
 	$$(docker compose version >/dev/null 2>&1 && echo docker compose || echo docker-compose) up --wait
-	@echo 'Weft runs. The secrets are in .env, and docs/operate.md says what to try.'
+	@echo 'Weft runs. The secrets are in .env, and docs/cluster.md says what to try.'
 
 # The secrets of compose.yaml. An existing file is kept, because the volumes know its passwords.
 .env:

@@ -1,5 +1,5 @@
 # Two Weft nodes behind a load balancer, with Redis, and Postgres as the archive. `make compose` builds the image,
-# writes new secrets to .env and starts this; docs/operate.md says how to use it.
+# writes new secrets to .env and starts this; docs/cluster.md says how to use it.
 #
 # Set these in .env to change them:
 #   PUBLISH_CLIENTS  where browsers connect (127.0.0.1:8080)

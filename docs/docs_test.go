@@ -98,22 +98,20 @@ func TestBrokenLinksAreFound(t *testing.T) {
 	}
 }
 
-func TestReadmeListsEveryPage(t *testing.T) {
-	readme := read(t, repository, "README.md")
-	pages, err := fs.Glob(repository, "docs/*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("%d pages, error %v", len(pages), err)
-	}
-	reference, err := fs.Glob(repository, "docs/reference/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, page := range slices.Concat(pages, reference) {
-		if strings.Contains(read(t, repository, page), "This page has moved") {
-			continue
+func TestEveryPageIsListed(t *testing.T) {
+	for index, pattern := range map[string]string{"README.md": "docs/*.md", "docs/reference/README.md": "docs/reference/*.md"} {
+		list := read(t, repository, index)
+		pages, err := fs.Glob(repository, pattern)
+		if err != nil || len(pages) == 0 {
+			t.Fatalf("%d pages, error %v", len(pages), err)
 		}
-		if !strings.Contains(readme, "]("+page+") |") {
-			t.Errorf("the README's table of pages lacks %s", page)
+		for _, page := range pages {
+			if page == index || strings.Contains(read(t, repository, page), "This page has moved") {
+				continue
+			}
+			if !strings.Contains(list, "]("+strings.TrimPrefix(page, path.Dir(index)+"/")+")") {
+				t.Errorf("%s does not link to %s", index, page)
+			}
 		}
 	}
 }

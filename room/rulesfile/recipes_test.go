@@ -15,14 +15,14 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-// cooking is a server whose rules are those under a heading of docs/rules.md.
+// cooking is a server whose rules are those under a heading of docs/roles.md.
 type cooking struct {
 	*testing.T
 	rooms *room.Manager
 }
 
 func cook(t *testing.T, heading string) cooking {
-	manual, err := os.ReadFile("../../docs/rules.md")
+	manual, err := os.ReadFile("../../docs/roles.md")
 	found := regexp.MustCompile("(?s)### " + heading + "\n.*?```yaml\n(.*?)```").FindSubmatch(manual)
 	if found == nil {
 		t.Fatalf("there is no such recipe: %v", err)

@@ -71,15 +71,14 @@ function savedTasks(chosen: Mode[]): Task[] {
   const storyOf = (name: string) => `${stories}/allowances/${name}.story`
   const entries = fs.readdirSync(path.join(repository, stories), { recursive: true, encoding: 'utf8' }).filter((name) => !path.basename(name).startsWith('.'))
   const files = entries.map((name) => `${stories}/${name}`).filter((file) => fs.statSync(path.join(repository, file)).isFile()).sort()
-  const sections = read('docs/guarantees.md').split('\n## ')
-  function needRow(name: string, heading: string, cell: string): void {
-    const listed = sections.some((section) => section.startsWith(heading) && section.includes(`| ${cell} |`))
-    if (!listed) report.verdict(name, `docs/guarantees.md lacks the row "${cell}" under "${heading}"`)
+  function needRow(name: string, page: string, heading: string, cell: string): void {
+    const listed = read(page).split(`# ${heading}\n`).at(1)?.includes(`| ${cell} |`)
+    if (!listed) report.verdict(name, `${page} lacks the row "${cell}" under "${heading}"`)
   }
   for (const [name, entry] of Object.entries(table)) {
     if (!files.includes(storyOf(name))) report.verdict(name, `this allowance needs the story ${storyOf(name)}`)
-    if ('limit' in entry) needRow(name, 'Limits of the published client', entry.limit)
-    if ('fault' in entry) needRow(name, 'Known faults', entry.fault)
+    if ('limit' in entry) needRow(name, 'docs/reference/published-client.md', 'Limits of the published client', entry.limit)
+    if ('fault' in entry) needRow(name, 'docs/reference/resync.md', 'Known faults', entry.fault)
   }
   return files.filter((file) => chosen.includes(parse(file, read(file)).mode)).map((file) => fileTask(file, (Object.keys(table) as Name[]).find((name) => storyOf(name) === file)))
 }

@@ -1,4 +1,4 @@
-// The oracle of a revert, after docs/history.md. It works from the moments that the judge has seen, never from the server's history.
+// The oracle of a revert, after docs/reference/revert.md. It works from the moments that the judge has seen, never from the server's history.
 import { blankBoard, boardKey } from '../app'
 import { backendClient } from '../backend'
 import { describe, differences, equal, hasEntity, idOf, isLink, valueIn } from '../view'

@@ -1,4 +1,4 @@
-// The effects of the rules for values, trees and the number of entities, as docs/rules.md gives them.
+// The effects of the rules for values, trees and the number of entities, as docs/reference/rules-cases.md gives them.
 import { boardKey, laxValues, ruleVariants } from '../app'
 import type { Snapshot } from '../backend'
 import { filtered, idOf, inCycles, json } from '../view'

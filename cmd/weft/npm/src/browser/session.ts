@@ -1,4 +1,4 @@
-// The conversation on one socket: catch up, answer a resync, and only then send the pending edits. docs/browser.md lists the messages.
+// The conversation on one socket: catch up, answer a resync, and only then send the pending edits. docs/reference/protocol.md lists the messages.
 import type { Link } from './link.js'
 import { isEmpty, piecesOf, sizeOf } from './patch.js'
 import type { Fields, Patch } from './patch.js'
