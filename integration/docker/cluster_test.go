@@ -95,7 +95,7 @@ func (c *nodes) settle(list ...*cluster.Node) {
 	})
 }
 
-// partitionOf returns a room's partition, as specified in cluster/DESIGN.md.
+// partitionOf returns a room's partition, as the cluster computes it.
 func partitionOf(roomID string) int { return int(xxhash.Sum64String(roomID) % 271) }
 
 // roomOf finds a room that a node owns.

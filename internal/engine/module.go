@@ -15,7 +15,7 @@ import (
 )
 
 // The browser module keeps the room's state apart from its own pending edits. So its session needs no view and no
-// corrections: the ack of an edit says which patches the room has applied. docs/browser.md lists the messages.
+// corrections: the ack of an edit says which patches the room has applied. docs/reference/protocol.md lists the messages.
 
 // isModule reports whether the session gets the module's additions in this event.
 func (x *session) isModule() bool { return x.module && x.room.limits.has(withModule) }

@@ -21,5 +21,5 @@ func Warning(found time.Time) string {
 	}
 	return fmt.Sprintf("%s (found at %s): pages resend the edits that they have; "+
 		"repeat the erasures, deletions and bans made since the moment that it went back to; "+
-		`see "When the archive goes back in time" in docs/storage.md`, Heading, found.UTC().Format(time.RFC3339))
+		"see docs/recovery.md#the-archive-went-back-in-time", Heading, found.UTC().Format(time.RFC3339))
 }

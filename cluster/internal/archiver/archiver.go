@@ -1,12 +1,3 @@
-// Package archiver writes a cluster's rooms to the archive, removes unused ones from Redis, and brings
-// them back. Each owned partition has a [Partition]. Three rules hold:
-//
-//  1. The archive receives only states that Redis has accepted as checkpoints (write.go).
-//  2. An owner applies nothing to a room until Redis has a checkpoint for it (thaw.go).
-//  3. A checkpoint leaves Redis only when the archive holds the same document (cool.go).
-//
-// So a room without a checkpoint has all its acknowledged edits in the archive, unless Redis has lost
-// data. Changes that a checkpoint covers and the archive lacks are in the room's tail (tail.go).
 package archiver
 
 import (

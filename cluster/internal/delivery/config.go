@@ -1,10 +1,3 @@
-// Package delivery carries outputs from partition owners to the edges on other nodes, and appended
-// batches from edges to owners.
-//
-// Data travels in numbered entries, over a link between the two nodes (internal/peer) or, while
-// there is none, through the edge's stream in Redis. [Outbox] sends and [Inbox] receives. Gaps are
-// detected whatever their cause and duplicates are skipped, so a link may break at any time and
-// Redis may lose writes.
 package delivery
 
 import (

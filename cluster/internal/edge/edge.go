@@ -1,15 +1,3 @@
-// Package edge is the socket-facing side of a node. It appends client messages to the logs of their
-// rooms' partitions and delivers the owners' outputs to the sockets, whichever nodes the owners
-// are.
-//
-// The path of a message: subscriber.go validates it, buffered.go counts it as in flight, edge.go
-// queues it for the room's partition, and appender.go appends it to the log, one [replog.Batch] at
-// a time. The owner's response arrives at [Edge.Receive]. Unconfirmed batches are appended again
-// (see retransmit.go), and the owner skips duplicates.
-//
-// Each partition has three locks, taken in this order: receiving, mu, sending. Socket methods are
-// called with mu held, so they must not call back into the session. A broadcast to thousands of
-// sockets is slow, so the appender, which all partitions wait for, takes only sending.
 package edge
 
 import (

@@ -1,26 +1,3 @@
-// Package format defines the single version of all data that a cluster's nodes share: log entries,
-// outputs from owners to edges, checkpoints, the parameters in Redis, and gossip metadata.
-//
-// A build reads versions [Oldest] through [Newest]. The nodes agree on which version to write,
-// because all of them must be able to read it; see cluster/version.go. A change to any of these
-// formats, or to the ring, creates a new version of all of them. The code that reads the previous
-// version stays.
-//
-// A change to what the engine makes of a log entry needs a new version too, because every owner must
-// get the same room from the same log. Version 2 has the encodings of version 1, with these changes:
-//
-//   - Its batches are applied in the engine's second edition, and may ask for a restore or
-//     have a [room.Guard].
-//   - The grant of a join or a regrant is followed by its subject.
-//   - A session in a checkpoint may have a [engine.LaterState].
-//   - Rooms may have left Redis for the archive; see [Cold].
-//
-// In version 3, batches are applied in the engine's third edition, and may end with their edge's rules.
-// Every grant in a batch or a bundle has a role, and an item may be preceded by the offer of one.
-//
-// In version 4, batches are applied in the engine's fourth edition, and a grant in a bundle is followed by its subject.
-//
-// Version 5 has the encodings of version 4. Its batches are applied in the engine's fifth edition.
 package format
 
 import (

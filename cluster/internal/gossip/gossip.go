@@ -1,7 +1,3 @@
-// Package gossip lets the nodes of a cluster discover each other: which nodes are running, in what
-// state, and at which address. See [Join]. The gossip is only a hint. Nodes may disagree for a
-// while, a node reported as gone may only be cut off, and without a key anyone who can reach the
-// port can claim anything. Redis decides ownership.
 package gossip
 
 import (

@@ -1,11 +1,3 @@
-// Package lease tracks which nodes are alive. Each node writes to Redis the time until which it may
-// own partitions. If it cannot renew, it must stop acting as an owner before others can consider it
-// dead. It stops after 0.8 of the TTL, when the lease expires in Redis. The others take time to
-// confirm that the lease is missing, so they take over after slightly more than the full TTL.
-//
-// All leases are in one sorted set. Renewing a lease and checking all others takes one round trip,
-// and the reply grows only with the number of dead nodes. A single key is also unaffected by slot
-// migration in a Redis Cluster.
 package lease
 
 import (

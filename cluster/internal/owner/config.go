@@ -1,22 +1,3 @@
-// Package owner is the side of a node that owns partitions. It claims them, computes their rooms
-// from the log, sends the outputs to the edges, checkpoints the rooms, trims the log, and hands
-// partitions over.
-//
-// [Ownership] decides which partitions the node owns. Each runs as one goroutine with a
-// [replog.Replica] until another node owns it. Start with partition.go, which has the loop and passes
-// each event to a part. The parts share a tenure, which has the fence and the phase.
-//
-//   - An entry is forwarded by an edge (appended.go) or read (readers), and waits in the entryQueue.
-//     Its outputs leave through the emitter, and its events through the reporter.
-//   - The loader brings a room from the source while the others continue, and residents evicts it.
-//   - The saver checkpoints rooms and trims the log (logState). The restorer rewrites what Redis has
-//     lost, which the verifier finds out.
-//   - With an archive, the tenure has an archiver.Partition, which the loader, the saver and residents call.
-//   - handover gives the partition to another node.
-//   - admission keeps it within the memory budget, together with the node's line of loads.
-//   - The watchdog and stop.go handle items that hang and data that this node cannot read.
-//
-// Lock order: readers.mu before Ownership.mu, and verifier.mu before the locks of the chains.
 package owner
 
 import (

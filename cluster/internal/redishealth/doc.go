@@ -1,12 +1,26 @@
 // Package redishealth checks whether a Redis is usable as configured, turns its errors into messages
 // that say what to do, and tracks how much memory it has left ([Headroom]).
 //
-// A full Redis refuses writes that need memory.
-// Logs are what fills it, and they shrink through checkpoints and trims, so a cluster that
-// could not write leases and checkpoints would never recover. Two rules prevent that:
+// # When Redis is full
 //
-//   - Appends stop while a reserve is still left, and whenever Redis refuses one. Sockets then
-//     wait, as they do for a full log, and owners checkpoint and trim at once.
-//   - Every other write can use a script whose first write needs no memory. Redis then accepts the
-//     rest of the script; see [redisx.Anyway].
+// During a peak, it is the logs that fill Redis. Checkpoints and trims free them, but only after the outputs
+// have been sent, and sending requires a lease. All of these must therefore work while Redis refuses writes
+// that need memory (noeviction). Only appends may wait.
+//
+// Since 6.2, a full Redis refuses a script's first write if it needs memory. After a first write that needs
+// none, it refuses nothing, because it cannot stop a script halfway. So everything except append.lua either
+// starts with such a write or falls back to one when refused. The lease and emit.lua use the fallback.
+// emit.lua then puts up to 1 MiB into an edge's stream, which the edge reads and trims immediately. The
+// script flag allow-oom expresses the same thing more clearly, but requires Redis 7.0. See [redisx.Anyway].
+//
+// Operator actions also go through the logs: deleting rooms to free space, kicking clients, inspecting rooms.
+// These items are small and marked urgent. For a full partition, append.lua still accepts them, along with
+// whatever must precede them.
+//
+// Appends stop before Redis would refuse them, when free memory falls to an eighth of maxmemory or 256 MiB,
+// whichever is less. Every node checks once a second, and sooner if it has appended its share of the
+// remaining space. A write that Redis refuses also counts. A node that finds Redis full treats the logs as
+// full, and its partitions save everything, cheapest rooms first, and trim. Checking memory in every append
+// script was rejected: INFO costs as much as the append. A limit on the total size of all logs was also
+// rejected: no node knows how much memory documents and other users of Redis take.
 package redishealth

@@ -1,5 +1,3 @@
-// Package ring assigns partitions to nodes by consistent hashing. Nodes that know the same members
-// compute the same assignment.
 package ring
 
 import (

@@ -176,7 +176,7 @@ func (b *Backend) explain(err error) error {
 	case "53300": // too_many_connections
 		return fmt.Errorf("%w: raise the server's max_connections, or lower pool_max_conns in the URL", e)
 	case dataCorrupted, indexCorrupted:
-		return fmt.Errorf("%w: see docs/backup.md#a-damaged-page-in-postgres", e)
+		return fmt.Errorf("%w: see docs/reference/storage-details.md#a-damaged-page-in-postgres", e)
 	case "25006": // read_only_sql_transaction
 		b.pool.Reset() // after a failover, new connections reach the new primary
 		return fmt.Errorf("%w: the URL must lead to the primary server", e)

@@ -111,7 +111,7 @@ func (p program) archiveVerify() cli.Command {
 		defer close()
 		if at, err := a.WentBack(ctx); err == nil && !at.IsZero() { // Verify reports the error
 			fmt.Fprintf(p.Stderr, "weft: on %s a node found that this archive had gone back in time; what was lost then is not damage, and is not listed. "+
-				"See docs/storage.md\n", at.Format("2006-01-02 at 15:04 MST"))
+				"See docs/recovery.md#the-archive-went-back-in-time\n", at.Format("2006-01-02 at 15:04 MST"))
 		}
 		mentionWAL(ctx, a, p.Stderr)
 		w := p.newWalk("verified")

@@ -56,7 +56,7 @@ func (c Config) server(ctx context.Context) (all []Finding) {
 		} else if ok {
 			f = Finding{Check: "archiving", Level: level, Text: text, Todo: "keep the nodes running until the archive has caught up"}
 		} else if text, ok := strings.CutPrefix(note, "wal: "); ok {
-			f = Finding{Check: "wal", Level: level, Text: "the write-ahead log is " + text, Todo: "check its disk or database; see docs/storage.md#when-the-log-has-a-problem"}
+			f = Finding{Check: "wal", Level: level, Text: "the write-ahead log is " + text, Todo: "check its disk or database; see docs/recovery.md#the-write-ahead-log-has-a-problem"}
 		}
 		all = append(all, f)
 	}

@@ -236,7 +236,7 @@ func (l *Lease) accept(rec format.LeaseRecord, began time.Time) {
 	l.mu.Unlock()
 	if wentBack {
 		l.config.Store.Log.Error("the archive went back in time, as after a failover or a restore; rooms in use are written again, and pages supply what the others lack; "+
-			"repeat the erasures and deletions made since, see docs/storage.md", "store", l.config.Store.Location)
+			"repeat the erasures and deletions made since, see docs/recovery.md#the-archive-went-back-in-time", "store", l.config.Store.Location)
 		if l.config.OnRollback != nil {
 			l.config.OnRollback()
 		}
