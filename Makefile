@@ -76,6 +76,7 @@ RUN_RULES   = $(addprefix --rules-file ,$(wildcard $(PLAYGROUND)/rules.yaml))
 
 .PHONY: run
 run: build ## build everything and serve the playground on http://localhost:8080
+	@echo 'Starting Weft. Ctrl-C stops it.'
 	./$(BIN) serve --dev $(if $(OWN_STORAGE),,$(RUN_ARCHIVE)) $(if $(OWN_RULES),,$(RUN_RULES))
 
 .PHONY: example
@@ -85,20 +86,31 @@ example: build $(EXAMPLE)/node_modules/.package-lock.json $(NPM_LIBRARY) ## run 
 .PHONY: build
 build: playground $(BIN) ## build bin/weft with the playground embedded
 
+# Go compiles in silence, so a recipe counts the packages that -v names. Downloads and errors have spaces, and pass through.
+SAY_COMPILING = echo 'Compiling $@. Only the first build for a platform is long: several minutes on a slow machine.'
+SHOW_PROGRESS = 2>&1 | { count=0; while IFS= read -r line; do \
+  if [[ $$line == *[[:space:]]* ]]; then echo "$$line" >&2; \
+  elif (( ++count % 25 == 0 )); then echo "  $$count packages so far, now $$line"; fi; done; }
+
 $(BIN): $(BINARY_NEEDS)
-	$(GO_BUILD) -o $@ ./cmd/weft
+	@$(SAY_COMPILING)
+	@$(GO_BUILD) -v -o $@ ./cmd/weft $(SHOW_PROGRESS)
 
 $(OUT)/linux-%/weft: $(BINARY_NEEDS)
-	GOOS=linux GOARCH=$* $(GO_BUILD) -o $@ ./cmd/weft
+	@$(SAY_COMPILING)
+	@GOOS=linux GOARCH=$* $(GO_BUILD) -v -o $@ ./cmd/weft $(SHOW_PROGRESS)
 
 $(OUT)/darwin-%/weft: $(BINARY_NEEDS)
-	GOOS=darwin GOARCH=$* $(GO_BUILD) -o $@ ./cmd/weft
+	@$(SAY_COMPILING)
+	@GOOS=darwin GOARCH=$* $(GO_BUILD) -v -o $@ ./cmd/weft $(SHOW_PROGRESS)
 
 $(OUT)/windows-%/weft.exe: $(BINARY_NEEDS)
-	GOOS=windows GOARCH=$* $(GO_BUILD) -o $@ ./cmd/weft
+	@$(SAY_COMPILING)
+	@GOOS=windows GOARCH=$* $(GO_BUILD) -v -o $@ ./cmd/weft $(SHOW_PROGRESS)
 
 # The library's API is generated from the program's OpenAPI description.
 $(NPM_LIBRARY): $(BIN) $(NPM_SOURCE)/node_modules/.package-lock.json $(filter-out %/generated.ts,$(wildcard $(NPM_SOURCE)/src/* $(NPM_SOURCE)/src/*/* $(NPM_SOURCE)/src/*/*/* $(NPM_SOURCE)/scripts/*))
+	@echo 'Building the library of the npm package.'
 	cd $(NPM_SOURCE) && rm -rf dist && WEFT_BIN='$(abspath $(BIN))' npm run --silent build && chmod +x dist/cli.js
 
 npm_pack = npm --prefix $(NPM_SOURCE) run --silent tarballs $1 '$(VERSION)' '$(abspath $(DIST))'
@@ -123,6 +135,7 @@ playground: $(PLAYGROUND)/dist/index.html ## build the playground and the admin 
 
 $(PLAYGROUND)/dist/index.html: $(WEB_FILES)
 	$(INSTALL) --check node npm
+	@echo 'Installing the npm packages of the playground, and building it. Later runs skip this step.'
 	cd $(PLAYGROUND) && $(NPM_CI) && npm run --silent build
 	@touch $@
 
