@@ -19,6 +19,7 @@ var (
 	codeBlock   = regexp.MustCompile("(?ms)^ *```.*?^ *```")
 	codeSpan    = regexp.MustCompile("`[^`\n]*`")
 	link        = regexp.MustCompile(`(?m)\]\(([^)\s]+)\)|^\[[^\]]+\]: +(\S+)`)
+	address     = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
 	heading     = regexp.MustCompile(`(?m)^#+ +(.*)$`)
 	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 )
@@ -45,6 +46,27 @@ func anchors(page string) (ids []string) {
 	return ids
 }
 
+// exists reports whether there is such a file, and whether it has the anchor, if one is given.
+func exists(t *testing.T, files fs.FS, file, anchor string) bool {
+	t.Helper()
+	if _, err := fs.Stat(files, file); err != nil {
+		return false
+	}
+	return anchor == "" || slices.Contains(anchors(read(t, files, file)), anchor)
+}
+
+// brokenAddresses returns the addresses of the manual in any text, such as a message, that lead nowhere.
+func brokenAddresses(t *testing.T, files fs.FS, text string) (broken []string) {
+	t.Helper()
+	text = strings.ReplaceAll(text, "{{ .runbook }}", "docs/alerts.md") // the chart's default
+	for _, m := range address.FindAllStringSubmatch(text, -1) {
+		if !exists(t, files, m[1], m[2]) {
+			broken = append(broken, m[0])
+		}
+	}
+	return broken
+}
+
 // brokenLinks returns the relative links of a page that lead to no file or to no heading.
 func brokenLinks(t *testing.T, files fs.FS, page string) (broken []string) {
 	t.Helper()
@@ -59,12 +81,20 @@ func brokenLinks(t *testing.T, files fs.FS, page string) (broken []string) {
 		if name != "" {
 			file = path.Join(path.Dir(page), name)
 		}
-		_, err := fs.Stat(files, file)
-		if err != nil || anchor != "" && !slices.Contains(anchors(read(t, files, file)), anchor) {
+		if !exists(t, files, file, anchor) {
 			broken = append(broken, target)
 		}
 	}
 	return broken
+}
+
+// isSource reports whether a file may name the manual. This file is left out, because its addresses are made up.
+func isSource(name string) bool {
+	if name == "docs/docs_test.go" {
+		return false
+	}
+	extensions := []string{".go", ".ts", ".js", ".mjs", ".html", ".md", ".yaml", ".yml", ".sh"}
+	return name == "Makefile" || strings.HasPrefix(name, "helm/") || slices.Contains(extensions, path.Ext(name))
 }
 
 func TestLinksResolve(t *testing.T) {
@@ -79,10 +109,30 @@ func TestLinksResolve(t *testing.T) {
 				t.Errorf("%s: the link to %s is broken", name, target)
 			}
 		}
+		if entry.Type().IsRegular() && isSource(name) {
+			for _, target := range brokenAddresses(t, repository, read(t, repository, name)) {
+				t.Errorf("%s: the address %s leads nowhere", name, target)
+			}
+		}
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestReleasedLinksResolve(t *testing.T) {
+	for _, target := range brokenAddresses(t, repository, read(t, repository, "docs/testdata/released-links.txt")) {
+		t.Errorf("a release links to %s: keep that page or heading, with a link to the new place", target)
+	}
+}
+
+func TestBrokenAddressesAreFound(t *testing.T) {
+	files := fstest.MapFS{"docs/alerts.md": {Data: []byte("# Top\n")}}
+	text := "see docs/alerts.md#top. See docs/alerts.md#end, https://example.com/docs/old/a.md or '{{ .runbook }}#gone'"
+	want := []string{"docs/alerts.md#end", "docs/old/a.md", "docs/alerts.md#gone"}
+	if got := brokenAddresses(t, files, text); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
