@@ -121,8 +121,16 @@ for (const [why, greeting, change] of [['', {}, {}], ['no-access', { canWrite: f
 }
 
 await test('work that could not be stored is listed too', async () => {
-  const tab = await openTab({ browser: { ...newBrowser(), disk: () => Promise.reject(new Error('denied')) }, early: { 'early/Note': {} } })
+  const tab = await openTab({ browser: { ...newBrowser(), disk: () => Promise.reject(new DOMException('denied', 'SecurityError')) }, early: { 'early/Note': {} } })
   assert.deepEqual((await listUnsent(tab.client.keeper.platform, 'ada')).map(({ room }) => room), ['board'])
+})
+
+await test('a storage that fails to open is not taken for empty', async () => {
+  const tab = await visit(newBrowser(), 'board', true)
+  const platform = { ...tab.client.keeper.platform, disk: () => Promise.reject(new DOMException('lost', 'UnknownError')) }
+  for (const unsent of [await listUnsent(platform, 'ada'), await sendUnsent(platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: () => null })]) {
+    assert.deepEqual(unsent.map(({ user, room, problem }) => [user, room, problem?.split(':')[0]]), [['ada', '', 'storage']])
+  }
 })
 
 await test('work that is done while other work is sent counts as unsent', async () => {

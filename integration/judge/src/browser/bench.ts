@@ -20,7 +20,7 @@ export async function pass(milliseconds: number): Promise<void> {
 }
 
 /** Returns the parts of a browser that its tabs share. */
-export function newBrowser(): Pick<Platform, 'disk' | 'lock' | 'id' | 'inflate'> {
+export function newBrowser(): Pick<Platform, 'disk' | 'lock' | 'id' | 'inflate'> & Partial<Pick<Platform, 'request'>> {
   const [disk, locks] = [memoryDisk(), new Set<string>()]
   let tabs = 0
   return { id: () => `tab${tabs++}`, disk: () => Promise.resolve(disk), lock: (name) => Promise.resolve(locks.has(name) ? undefined : locks.add(name) && (() => void locks.delete(name))) }
@@ -36,6 +36,7 @@ export async function openTab({ browser = newBrowser(), build = components, init
   let happen!: (event: TabEvent) => void
   let clear!: (prefix: string) => void
   const client = new Client(store, { url: 'ws://127.0.0.1/', room: 'board', getToken: () => token('board', true, 'ada'), ...options }, {
+    request: () => Promise.reject(new Error('no network')),
     ...browser,
     random: () => 1,
     inherit: () => Promise.resolve(),

@@ -62,6 +62,7 @@ export class ModulePage extends Page {
     this.canvas = new Canvas(build, this.insides.ecsAdapter)
     const platform: Platform = {
       socket: (url) => new WebSocket(url),
+      request: () => Promise.reject(new Error('the stories have no files')),
       random: () => 0.5,
       id: () => `tab${1000 + this.#loads++}`,
       disk: () => (this.traits.persistent ? Promise.resolve(this.#disk) : Promise.reject(new Error('no IndexedDB'))),

@@ -2,6 +2,7 @@
 import { prefixOf } from './boards.js'
 import { Confirmed } from './confirmed.js'
 import { sentWhole } from './editor/index.js'
+import { Files } from './files/index.js'
 import { Frames } from './frames.js'
 import { insidesOf } from './insides.js'
 import { Keeper } from './keeper.js'
@@ -33,6 +34,7 @@ export class Client {
   readonly presence: Presence
   readonly frames: Frames
   readonly keeper: Keeper
+  readonly files: Files
   /** Set while the next message has to wait. */
   pause?: ReturnType<typeof setTimeout>
   tooLong = Infinity
@@ -73,6 +75,7 @@ export class Client {
       canSend: () => this.canSend,
       changed: () => this.update(),
     }, previous?.keeper.leftovers)
+    this.files = new Files(this, platform, address, this.#life.signal)
     this.frames = new Frames(world, this, this.#life.signal)
     this.link = new Link(platform, address, {
       getToken: async () => {
@@ -92,7 +95,10 @@ export class Client {
         this.presence.forgetOthers()
       },
       changed: () => {
-        if (this.link.reason === 'deleted') this.keeper.storage?.copy.keep(false)
+        if (this.link.reason === 'deleted') {
+          this.keeper.storage?.copy.keep(false)
+          void this.files.cache.clear()
+        }
         this.update()
       },
     })
@@ -112,6 +118,10 @@ export class Client {
 
   get canSend(): boolean {
     return this.link.state === 'joined' && this.#greeting?.canWrite !== false
+  }
+
+  get admission(): Partial<Greeting> | undefined {
+    return this.#sender && (this.#greeting ?? {})
   }
 
   #happened(event: TabEvent): void {
@@ -176,7 +186,7 @@ export class Client {
       this.pending.edits.unshift({ tab, piece: '-initial', number: 1, time: 0, patch: initial, versions: {}, madeAt: 0 })
     }
     this.keeper.storage?.copy.keep(true)
-    void this.keeper.joined(canWrite).then(() => {
+    void Promise.all([this.keeper.joined(canWrite), this.files.joined(this.#greeting?.erased)]).then(() => {
       if (session === this.#session) this.#sender = session
       this.update()
     })
@@ -198,6 +208,7 @@ export class Client {
   update(): void {
     this.send()
     this.keeper.saveSoon()
+    this.files.update()
     const state = this.#currentState()
     if (!equal(state, this.state)) {
       this.state = state
@@ -209,11 +220,11 @@ export class Client {
   #currentState(): State {
     const { state: link, reason, detail, progress } = this.link
     const { canWrite = true, role } = this.#greeting ?? {}
-    const unsaved = this.pending.edits.length > 0
+    const unsaved = this.pending.edits.length > 0 || this.files.uploads.due.length > 0
     let status: State['status'] = unsaved ? 'saving' : 'saved'
     if (link !== 'joined') status = link
     else if (!this.#sender) status = 'connecting'
-    const persistent = this.keeper.works ?? (status === 'connecting' && !unsaved)
+    const persistent = !this.files.outbox.hasFailed && (this.keeper.works ?? (status === 'connecting' && !unsaved))
     const sessions = link === 'joined' ? this.#sessions : 0
     return { status, reason, detail, progress, canWrite: canWrite && !reason, role, unsaved, persistent, sessions }
   }
@@ -232,6 +243,7 @@ export class Client {
   async saved(): Promise<void> {
     this.flush()
     await this.keeper.adopt()
+    await this.files.uploads.saved()
     let edits: Set<Edit> | undefined
     return new Promise((resolve, reject) => {
       const check = () => {

@@ -1,7 +1,11 @@
-// Sends the stored edits of a board that is not open. It has no store, and so none of the application's definitions.
+// Sends the stored edits and uploads of a board that is not open. It has no store, and so none of the application's definitions.
 import type { StoredBoard } from './boards.js'
 import { Confirmed } from './confirmed.js'
 import type { Disk } from './disk.js'
+import { markAssets } from './editor/assets.js'
+import { deliverUpload } from './files/deliver.js'
+import { storedUploads } from './files/outbox.js'
+import { Remote } from './files/remote.js'
 import { Link, addressOf } from './link.js'
 import { Locks } from './locks.js'
 import { nameOf } from './patch.js'
@@ -23,7 +27,12 @@ export class Courier implements SessionOwner {
   readonly state = { persistent: true }
   tooLong = Infinity
   readonly #storage: Storage
+  readonly #life = new AbortController()
   #session?: Session
+  /** The uploads follow the edits, which a long or failing upload must not hold up. */
+  #uploads: 'waiting' | 'sending' | 'sent' = 'waiting'
+  /** Why some uploads have to stay. */
+  #problem?: string
   #finish: (problem?: string) => void = () => {}
 
   constructor(
@@ -62,6 +71,7 @@ export class Courier implements SessionOwner {
       else this.link.start()
     })
     signal?.removeEventListener('abort', giveUp)
+    this.#life.abort()
     this.link.stop('left')
     await this.#storage.saveEdits()
     await this.#storage.saveCopy()
@@ -78,8 +88,36 @@ export class Courier implements SessionOwner {
     this.#storage.copy.pass()
     if (message.type === 'session') this.#checkSubject(message.subject)
     if (session.greeting?.canWrite === false) this.link.stop('no-access', 'the user may only read this board')
+    this.#proceed()
+  }
+
+  #proceed(): void {
+    const session = this.#session!
     session.flush()
-    if (session.live && this.pending.edits.length === 0) this.#finish()
+    if (!session.live || this.link.isStopped || this.pending.edits.length > 0) return
+    if (this.#uploads === 'sent') this.#finish(this.#problem)
+    if (this.#uploads === 'waiting') this.#sendUploads().catch((error: Error) => this.#finish(`upload: ${error.message}`))
+  }
+
+  async #sendUploads(): Promise<void> {
+    const { link, pending } = this
+    const { disk, prefix } = this.#storage
+    const remote = new Remote(link.platform, link.url, () => link.token, this.#life.signal)
+    this.#uploads = 'sending'
+    for (const upload of await storedUploads(disk, prefix)) {
+      if (upload.metadata) {
+        this.#problem = "upload: open the board to send its images through the application's provider"
+        continue
+      }
+      const refusal = await deliverUpload(remote, upload, this.#session!.greeting?.erased)
+      const key = markAssets(pending, upload.id, refusal ? 'failed' : 'complete') ?? ''
+      await this.#storage.saveEdits()
+      await disk.write([[`${prefix}uploads/${upload.key}`]])
+      if (refusal) this.refused([{ key, file: upload.id, rule: refusal.rule!, problem: refusal.message }])
+      this.#proceed()
+    }
+    this.#uploads = 'sent'
+    this.#proceed()
   }
 
   replaced(): void {

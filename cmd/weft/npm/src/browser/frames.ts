@@ -1,5 +1,6 @@
 // The store's side of a client. In each frame it takes the user's changes from the world, draws the room's, and tells the undo history.
 import { WovenEditor } from './editor/index.js'
+import type { Files } from './files/index.js'
 import { origins } from './insides.js'
 import type { Insides, Mutation } from './insides.js'
 import type { Keeper } from './keeper.js'
@@ -16,6 +17,7 @@ export interface FramesOwner {
   readonly pending: Pending
   readonly presence: Presence
   readonly keeper: Keeper
+  readonly files: Files
   readonly canSend: boolean
   emit(type: 'refused', event: Events['refused']): void
   emit(type: 'error', event: Events['error']): void
@@ -48,7 +50,7 @@ export class Frames {
         this.captureNow()
         owner.update()
       },
-    }, signal)
+    }, owner.files, signal)
   }
 
   /** Takes the components that the store has already. They are edits, unless they are its initial state or came `fromRoom`. */

@@ -1,12 +1,15 @@
 // @weftsync/weft/browser: connects a CanvasStore to a room. Start reading at client.ts.
 import { prefixOf } from './boards.js'
 import { Client } from './client.js'
+import { assetProviderFor } from './editor/provider.js'
+import { callsOf } from './files/calls.js'
 import { dropUnstored } from './keeper.js'
 import { announceClearing, browser } from './platform.js'
-import type { Options, Room, SendOptions, UnsentWork } from './types.js'
+import type { AssetProvider, FileAccess, Options, Room, SendOptions, UnsentWork } from './types.js'
 import { listUnsent, sendUnsent } from './unsent.js'
 import { provideRandomUUID } from './uuid.js'
 
+export { FileError } from './files/error.js'
 export type * from './types.js'
 
 provideRandomUUID() // the editor needs it as soon as it is imported
@@ -25,6 +28,7 @@ export function connect(store: object, options: Options): Room {
       return client.on(type, listener)
     },
     saved: () => client.saved(),
+    files: callsOf(client.files),
     refreshToken: () => client.link.renew(),
     disconnect() {
       client.flush()
@@ -35,17 +39,22 @@ export function connect(store: object, options: Options): Room {
   }
 }
 
-/** Lists the boards on which this browser holds a user's unsent edits, or those of all users, oldest first. */
+/** Returns an `assetProvider` for the Woven Canvas editor, which keeps the images as files of the room. */
+export function createAssetProvider(access: FileAccess): AssetProvider {
+  return assetProviderFor(browser(), { ...access })
+}
+
+/** Lists the boards on which this browser holds a user's unsent edits or uploads, or those of all users, oldest first. */
 export function listUnsentWork(user?: string): Promise<UnsentWork[]> {
   return listUnsent(browser(), user)
 }
 
-/** Sends a user's unsent edits on all boards without opening them, and returns the boards whose work is still unsent. */
+/** Sends a user's unsent edits and uploads on all boards without opening them, and returns the boards whose work is still unsent. */
 export function sendUnsentWork(options: SendOptions): Promise<UnsentWork[]> {
   return sendUnsent(browser(), options)
 }
 
-/** Deletes a user's boards and unsent work from this browser, or those of all users. It closes their rooms in all tabs. */
+/** Deletes a user's boards, files and unsent work from this browser, or those of all users. It closes their rooms in all tabs. */
 export async function clearStorage(user?: string): Promise<void> {
   const prefix = user === undefined ? prefixOf() : prefixOf(user)
   announceClearing(prefix)

@@ -1,6 +1,7 @@
 // Decides whose storage a page uses, and when it is written. If the storage fails, the page goes on, and keeps trying to open it again.
 import { evict, mostCopies, prefixOf, spareCopies } from './boards.js'
 import type { Disk } from './disk.js'
+import { trimCache } from './files/cache.js'
 import { Locks } from './locks.js'
 import { expanded } from './patch.js'
 import type { Fields } from './patch.js'
@@ -127,8 +128,12 @@ export class Keeper {
     this.#retries = 0
   }
 
-  /** Evicts the older half of the other boards. If there is none, this board's document makes way for its edits. */
+  /** Evicts the cached files, or else the older half of the other boards. If there is none, this board's document makes way for its edits. */
   async #makeSpace({ disk, prefix, copy }: Storage): Promise<void> {
+    if (await trimCache(disk, 0)) {
+      this.#full = false
+      return
+    }
     const spare = await spareCopies(disk, prefix)
     copy.fits &&= spare.length > 0 || this.#retries < 3
     await evict(disk, copy.fits ? spare.slice(0, Math.ceil(spare.length / 2)) : [prefix])

@@ -80,6 +80,11 @@ export class Link {
     return this.state === 'joined' ? undefined : this.#attempt?.wire?.progress
   }
 
+  /** The token for requests beside the socket. A stopped link has none. */
+  get token(): string | undefined {
+    return this.isStopped ? undefined : this.#tokens.valid?.token
+  }
+
   /** Connects now, in place of an attempt that makes no progress. If the page is connected, it checks the connection. */
   start(): void {
     const attempt = this.#attempt

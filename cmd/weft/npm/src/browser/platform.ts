@@ -1,6 +1,8 @@
 // All that the module needs of a browser, apart from timers. Tests supply their own.
 import { openDisk } from './disk.js'
 import type { Disk } from './disk.js'
+import { request } from './files/http.js'
+import type { HttpRequest, HttpResponse } from './files/http.js'
 import type { Patch } from './patch.js'
 
 /** What happens to a tab. A phone may freeze a hidden tab without saying so. A tab that closes is reported as frozen. */
@@ -8,6 +10,7 @@ export type TabEvent = 'hidden' | 'frozen' | 'shown' | 'online' | 'offline'
 
 export interface Platform {
   socket(url: string): Pick<WebSocket, 'send' | 'close' | 'addEventListener'>
+  request(request: HttpRequest): Promise<HttpResponse>
   /** Returns the text of a raw deflate stream. Without it, the server is not asked for parts of long messages. */
   inflate?(deflated: Blob): Promise<string>
   random(): number
@@ -48,6 +51,7 @@ function canInflate(): boolean {
 
 export const browser = (): Platform => ({
   socket: (url) => new WebSocket(url),
+  request,
   inflate: canInflate() ? inflate : undefined,
   random: Math.random,
   id: () => [Date.now(), ...crypto.getRandomValues(new Uint32Array(2))].map((n) => n.toString(36)).join(''),

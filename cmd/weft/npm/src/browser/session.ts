@@ -12,6 +12,8 @@ import { cycleOf } from './screen.js'
 export interface Refusal {
   key: string
   field?: string
+  /** The id of a file that was refused. `key` is then that of its image, or empty. */
+  file?: string
   /** The name of one of the server's rules, or `readonly`, `limit`, `erased`, `version` or `filter`. */
   rule: string
   problem?: string

@@ -5,6 +5,7 @@
 //   copy/parts/KEY    a component of that document
 //   used              the time at which that document was last opened or written
 //   local             the components that are never sent, such as the camera
+//   uploads/, cache/  the room's files: see files/outbox.ts and files/cache.ts
 import { Copy } from './copy.js'
 import type { Head } from './copy.js'
 import type { Disk, Writes } from './disk.js'

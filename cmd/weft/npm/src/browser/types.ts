@@ -33,9 +33,30 @@ export interface SendOptions extends Pick<Options, 'url' | 'anySubject' | 'clien
   onRefused?: (refusal: Refusal, room: string) => void
 }
 
-/** A board with edits that its room has not answered. */
+export type FileAccess = Pick<Options, 'url' | 'room' | 'getToken' | 'user' | 'clientId'>
+
+/** The value for the Woven Canvas editor's property `assetProvider`. */
+export interface AssetProvider {
+  upload: (blob: Blob, id: string) => Promise<Record<string, never>>
+  resolveUrl: (id: string) => Promise<string>
+  /** Frees the images of an editor that was never connected, such as a preview. */
+  close: () => void
+}
+
+/** An id has up to 128 letters, digits, `-`, `_` and `.`, and starts with no dot. A call that fails rejects with a `FileError`. */
+export interface RoomFiles {
+  /** Uploads a file, which waits in the browser like an edit. It resolves when the room has stored the file, and need not be awaited. */
+  put: (id: string, blob: Blob) => Promise<void>
+  /** Returns a file from this browser, or else from the room. It rejects if neither can supply it now. */
+  get: (id: string) => Promise<Blob>
+  /** Returns a safe address for an `<img>` or a link, which lasts until the room is closed. It waits through an outage. */
+  url: (id: string) => Promise<string>
+}
+
+/** A board with edits or uploads that its room has not answered. */
 export interface UnsentWork {
   user: string
+  /** It is empty if the browser's storage cannot be read, so that nobody knows which boards have work. */
   room: string
   /** The time of the last edit, in milliseconds since 1970. */
   editedAt: number
@@ -44,7 +65,7 @@ export interface UnsentWork {
 }
 
 export interface State {
-  /** `saved` means that the page is connected, and that the room has answered all of its edits. */
+  /** `saved` means that the page is connected, and that the room has answered all of its edits and uploads. */
   readonly status: 'connecting' | 'saving' | 'saved' | 'offline' | 'closed'
   /** Why the status is `closed`. */
   readonly reason?: Reason
@@ -55,7 +76,7 @@ export interface State {
   /** It is true until the server says otherwise, and false while the status is `closed`. */
   readonly canWrite: boolean
   readonly role?: string
-  /** Whether edits wait for the room. */
+  /** Whether edits or uploads wait for the room. */
   readonly unsaved: boolean
   /** Whether such edits outlast the tab. It is false if IndexedDB is missing or has failed, or if the user is unknown. */
   readonly persistent: boolean
@@ -64,12 +85,12 @@ export interface State {
 }
 
 export interface Events {
-  /** A part of an edit has snapped back. */
+  /** A part of an edit has snapped back, or a file was refused. */
   refused: Refusal
   /** The backend has sent this JSON to the room. */
   event: unknown
-  /** A component cannot be shown as the room has it, or cannot be synced. */
-  error: { key: string; error: unknown }
+  /** A component cannot be shown as the room has it, or cannot be synced. With `file`, an upload keeps failing. */
+  error: { key: string; file?: string; error: unknown }
 }
 
 /** No function needs its `this`. */
@@ -79,8 +100,9 @@ export interface Room {
   /** Calls the listener now and after each change, until the result is called. */
   subscribe: (listener: (state: State) => void) => () => void
   on: <K extends keyof Events>(type: K, listener: (event: Events[K]) => void) => () => void
-  /** Waits until the room has answered the edits so far. It rejects if the status becomes `closed`. */
+  /** Waits until the room has answered the edits and uploads so far. It rejects if the status becomes `closed`, or if an upload keeps failing. */
   saved: () => Promise<void>
+  files: RoomFiles
   /** Calls `getToken` ahead of time, as after a change of the user's rights. */
   refreshToken: () => Promise<void>
   /** Works offline until `reconnect`. */

@@ -1,14 +1,14 @@
-// Finds and sends the edits that wait in a browser, on all boards.
+// Finds and sends the edits and uploads that wait in a browser, on all boards.
 import { boardsIn, prefixOf } from './boards.js'
 import { openClients } from './client.js'
 import { Courier } from './courier.js'
+import { storedUploads } from './files/outbox.js'
 import { checkAccess } from './link.js'
-import type { Edit } from './pending.js'
 import type { Platform } from './platform.js'
 import { storedEdits } from './storage.js'
 import type { SendOptions, UnsentWork } from './types.js'
 
-const lastChange = (edits: Edit[]) => edits.reduce((latest, { time }) => Math.max(latest, time), 0)
+const lastChange = (work: { time: number }[]) => work.reduce((latest, { time }) => Math.max(latest, time), 0)
 
 function userIdOf(caller: string, user: unknown): string {
   if (typeof user !== 'string' && typeof user !== 'number') throw new TypeError(`weft: ${caller}() needs user, the user's id`)
@@ -19,31 +19,44 @@ function userIdOf(caller: string, user: unknown): string {
 async function storeOpenRooms(wanted?: string): Promise<UnsentWork[]> {
   const unstored: UnsentWork[] = []
   for (const client of openClients) {
-    const { keeper, pending } = client
+    const { keeper, pending, files } = client
     const user = keeper.user ?? wanted ?? ''
     if (wanted !== undefined && user !== wanted) continue
     client.flush()
     pending.seal()
     await keeper.save()
-    if (keeper.works || pending.edits.length === 0) continue
-    unstored.push({ user, room: keeper.room, editedAt: lastChange(pending.edits), problem: 'unstored: only the open board has this work' })
+    const work = [...pending.edits, ...files.outbox.uploads]
+    if (client.state.persistent || work.length === 0) continue
+    unstored.push({ user, room: keeper.room, editedAt: lastChange(work), problem: 'unstored: only the open board has this work' })
   }
   return unstored
+}
+
+async function storedWork(platform: Platform, wanted?: string): Promise<UnsentWork[]> {
+  const found: UnsentWork[] = []
+  const disk = await platform.disk()
+  try {
+    for (const { user, room, prefix } of await boardsIn(disk, wanted === undefined ? prefixOf() : prefixOf(wanted))) {
+      const work = [...(await storedEdits(disk, prefix)), ...(await storedUploads(disk, prefix))]
+      if (work.length > 0) found.push({ user, room, editedAt: lastChange(work) })
+    }
+  } finally {
+    disk.close()
+  }
+  return found
+}
+
+/** A browser that lacks or forbids IndexedDB holds no work. After any other failure it may, so a logout has to ask. */
+function unknownWork(error: Error | null, user = ''): UnsentWork[] {
+  if (error?.name === 'ReferenceError' || error?.name === 'SecurityError') return []
+  return [{ user, room: '', editedAt: 0, problem: `storage: IndexedDB cannot be read, and may hold unsent work: ${String(error)}` }]
 }
 
 export async function listUnsent(platform: Platform, ofUser?: string): Promise<UnsentWork[]> {
   const wanted = ofUser === undefined ? undefined : userIdOf('listUnsentWork', ofUser)
   const unsent = await storeOpenRooms(wanted)
-  const disk = await platform.disk().catch(() => undefined)
-  if (!disk) return unsent
-  try {
-    for (const { user, room, prefix } of await boardsIn(disk, wanted === undefined ? prefixOf() : prefixOf(wanted))) {
-      const edits = await storedEdits(disk, prefix)
-      const isListed = unsent.some((work) => work.user === user && work.room === room)
-      if (edits.length > 0 && !isListed) unsent.push({ user, room, editedAt: lastChange(edits) })
-    }
-  } finally {
-    disk.close()
+  for (const work of await storedWork(platform, wanted).catch((error: Error | null) => unknownWork(error, wanted))) {
+    if (!unsent.some(({ user, room }) => user === work.user && room === work.room)) unsent.push(work)
   }
   return unsent.sort((a, b) => a.editedAt - b.editedAt)
 }

@@ -33,3 +33,30 @@ export function atMost(milliseconds: number, work: Promise<unknown>): Promise<vo
     work.then(ended, ended)
   })
 }
+
+/** Waits until the time is over, or until the signal aborts. */
+export async function sleep(milliseconds: number, signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return
+  let wake!: () => void
+  const aborted = new Promise<void>((resolve) => (wake = resolve))
+  signal.addEventListener('abort', wake)
+  await atMost(milliseconds, aborted)
+  signal.removeEventListener('abort', wake)
+}
+
+/** Lets callers wait for a state. Its owner calls `check` after each change. */
+export class Conditions {
+  readonly #waiting = new Map<() => void, () => boolean>()
+
+  until(holds: () => boolean): Promise<void> {
+    return holds() ? Promise.resolve() : new Promise((resolve) => this.#waiting.set(resolve, holds))
+  }
+
+  check(): void {
+    for (const [resolve, holds] of this.#waiting) {
+      if (!holds()) continue
+      this.#waiting.delete(resolve)
+      resolve()
+    }
+  }
+}

@@ -4,12 +4,9 @@
 // the world has exactly that text's HTML, and the room's changes go into the open text first.
 import type { Fields, Patch } from '../patch.js'
 import type { Host } from './host.js'
+import { elementOf } from './manager.js'
 import { bytesOf, cutToFit, setHtml } from './richtext.js'
 import type { Doc, Tiptap } from './richtext.js'
-
-interface Editor {
-  _getContext?(): { resources?: { domElement?: HTMLElement | null } }
-}
 
 interface OpenText {
   id: string
@@ -45,12 +42,12 @@ export class Typing {
   readonly #mostBytes: number
 
   constructor(
-    editor: Editor,
+    editor: object,
     readonly host: Host,
     signal: AbortSignal,
   ) {
     this.#mostBytes = host.world.defs.find(({ name }) => name === 'text')?.schema.content?.def.maxLength ?? Infinity
-    const root = editor._getContext?.().resources?.domElement
+    const root = elementOf(editor)
     for (const type of ['focusin', 'keydown', 'beforeinput', 'paste']) root?.addEventListener(type, (event) => this.#notice(event), { signal, capture: true })
   }
 

@@ -1,0 +1,192 @@
+// The editor has one queue of uploads for all rooms and users, which waits for a socket that the module has replaced.
+// So its uploads go into the room's queue, whoever's provider it has.
+import type { FileError } from '../files/error.js'
+import type { Files } from '../files/index.js'
+import { isFileId } from '../files/remote.js'
+import type { Gallery } from '../files/uploads.js'
+import { entityOf } from '../patch.js'
+import type { Fields, Patch } from '../patch.js'
+import { sleep } from '../waiting.js'
+import { assetsOf, isAsset, markAssets } from './assets.js'
+import type { Host } from './host.js'
+import { assetManagerOf, elementOf } from './manager.js'
+import type { AssetManager, Provider } from './manager.js'
+import { attach } from './provider.js'
+
+/** How long a page shows a spinner for someone else's upload, in milliseconds. That user may be gone, or may no longer write. */
+const longestSpinner = 60_000
+
+const isWaiting = ({ uploadState = 'pending' }: Fields) => uploadState === 'pending' || uploadState === 'uploading'
+
+export class Images implements Gallery {
+  readonly provider: Provider
+  /** Whether the files are the room's, and not those of the application's own provider. */
+  readonly #inRoom: boolean
+  /** How this page's uploads have ended, which the undo history does not know. */
+  readonly #outcomes = new Map<string, 'complete' | 'failed'>()
+  /** The files whose uploads this page has waited for, and whether their time is over. */
+  readonly #overdue = new Map<string, boolean>()
+  /** The stalled uploads of images, which end if the user deletes the image. */
+  readonly #stalled = new Set<string>()
+  /** The uploads that the manager's listeners have heard of. */
+  readonly #told = new Set<string>()
+
+  /** An editor without a provider keeps its images in one browser, and is left alone. */
+  static of(editor: object, host: Host, files: Files): Images | undefined {
+    const manager = assetManagerOf(editor)
+    return manager && manager.provider.storage !== 'local' ? new Images(manager, elementOf(editor)!, host, files) : undefined
+  }
+
+  constructor(
+    readonly manager: AssetManager,
+    element: EventTarget,
+    readonly host: Host,
+    readonly files: Files,
+  ) {
+    this.provider = manager.provider
+    this.#inRoom = attach(this.provider, files)
+    files.uploads.gallery = this
+    this.#takeOver()
+    for (const type of ['copy', 'cut']) element.addEventListener(type, () => this.#keepSelected(), { signal: files.signal })
+  }
+
+  #takeOver(): void {
+    const { manager } = this
+    const { uploads, downloads } = this.files
+    const original = Object.getPrototypeOf(manager) as AssetManager
+    manager.upload = (id, blob, metadata) => {
+      this.#outcomes.delete(id)
+      return uploads.put(id, blob, this.#inRoom ? undefined : { ...metadata })
+    }
+    manager.getDisplayUrl = (id, size) => (uploads.find(id) ? downloads.url(id).catch(() => null) : original.getDisplayUrl.call(manager, id, size))
+    manager.hasPendingUpload = (id) => !!uploads.find(id) || original.hasPendingUpload.call(manager, id)
+    manager.isUploading = (id) => !!uploads.find(id) || original.isUploading.call(manager, id)
+    manager.cancelUpload = (id) => {
+      this.#cancel(id)
+      return original.cancelUpload.call(manager, id)
+    }
+    manager.resumePendingUploads = () => {
+      uploads.sender.reset()
+      uploads.sender.send()
+      return original.resumePendingUploads.call(manager)
+    }
+  }
+
+  #cancel(id: string): void {
+    const upload = this.files.uploads.find(id)
+    if (upload) this.files.uploads.cancel(upload)
+    this.#stalled.delete(id)
+  }
+
+  #keysOf(id: string): string[] {
+    return assetsOf(this.files.owner.pending, id)
+  }
+
+  /** The board on which the user pastes takes the files from the cache. */
+  #keepSelected(): void {
+    const { world } = this.host
+    for (const [key, { identifier }] of Object.entries(world.state)) {
+      if (isAsset(key) && world.has(entityOf(key), 'selected')) void this.files.downloads.keep(String(identifier))
+    }
+  }
+
+  /** The board may have been drawn before its uploads were read. */
+  queued(id: string): void {
+    for (const key of this.#keysOf(id)) this.host.world.edit(key, {})
+  }
+
+  started(id: string): void {
+    this.#tell(this.manager.startListeners, id)
+  }
+
+  ended(id: string, error?: FileError): string | undefined {
+    const { owner } = this.files
+    const outcome = error ? 'failed' : 'complete'
+    this.host.capture()
+    this.#outcomes.set(id, outcome)
+    const keys = this.#keysOf(id)
+    for (const key of keys) this.host.redraw(key)
+    if (owner.admission?.canWrite !== false) markAssets(owner.pending, id, outcome)
+    this.#tell(error ? this.manager.errorListeners : this.manager.completeListeners, id, error)
+    if (error && !error.rule && (keys.length > 0 || !this.#inRoom)) this.#stalled.add(id)
+    else this.#stalled.delete(id)
+    this.#dropUnwanted()
+    return keys[0]
+  }
+
+  /** The editor's own listeners write the state of an upload only in a later frame. `sort` leaves those writes out. */
+  #tell(listeners: AssetManager['startListeners'], id: string, error?: Error): void {
+    this.#told.add(id)
+    for (const listener of listeners ?? []) queueMicrotask(() => listener(id, error))
+  }
+
+  #dropUnwanted(): void {
+    if (!this.files.owner.admission) return // an undo may bring the image back before the outage ends
+    for (const id of this.#stalled) if (this.#keysOf(id).length === 0) this.#cancel(id)
+  }
+
+  /** Returns the world's changes as the room must have them, and copies the files of pasted images. */
+  sort(changes: Patch): Patch {
+    const sorted = { ...changes }
+    for (const key of Object.keys(changes).filter(isAsset)) {
+      const entry = changes[key]!
+      const isOnlyState = Object.keys(entry).join() === 'uploadState'
+      if (isOnlyState && this.#told.has(String(this.host.shown(key)?.identifier))) delete sorted[key]
+      else if (typeof entry.identifier === 'string') sorted[key] = { ...entry, ...this.#added(entry.identifier) }
+    }
+    return sorted
+  }
+
+  /** Returns the state for an image that the user has added, if the module knows better than the clipboard. */
+  #added(id: string): Fields | undefined {
+    const { uploads } = this.files
+    if (uploads.find(id)) return { uploadState: this.#stalled.has(id) ? 'failed' : 'pending' }
+    if (!this.#inRoom) return this.#outcomes.has(id) ? { uploadState: this.#outcomes.get(id) } : undefined
+    if (!isFileId(id)) return undefined
+    const twin = this.#keysOf(id).map((key) => this.host.view(key)!).find(({ uploadState }) => uploadState !== 'failed')
+    if (twin) return { uploadState: twin.uploadState ?? 'pending' }
+    uploads.copy(id)
+    return { uploadState: 'pending' }
+  }
+
+  /** An undo or a redo brings an image back with the state from before its upload ended. This corrects the changes. */
+  undone(changes: Patch): void {
+    for (const key of Object.keys(changes).filter(isAsset)) {
+      const entry = changes[key]!
+      if (typeof entry.identifier === 'string' && entry.uploadState !== 'complete') changes[key] = { ...entry, ...this.#added(entry.identifier) }
+    }
+  }
+
+  show(key: string, data: Fields): Fields {
+    if (!isAsset(key)) return data
+    return this.#inRoom ? this.#withoutEndlessSpinner(data) : this.#reloadedAfterFailure(key, data)
+  }
+
+  /** An `<img>` whose address has failed stays broken. One frame with a spinner replaces that element. */
+  #reloadedAfterFailure(key: string, data: Fields): Fields {
+    if (data.uploadState !== 'complete' || this.host.shown(key)?.uploadState !== 'failed') return data
+    queueMicrotask(() => this.host.redraw(key))
+    return { ...data, uploadState: 'uploading' }
+  }
+
+  /** For a failed image the editor asks for the file, and shows a message only if there is none. */
+  #withoutEndlessSpinner(data: Fields): Fields {
+    if (!isWaiting(data)) return data
+    const id = String(data.identifier)
+    if (this.files.uploads.find(id)) return data
+    if (!this.#overdue.has(id)) void this.#waitFor(id)
+    return this.#overdue.get(id) || this.#outcomes.has(id) ? { ...data, uploadState: 'failed' } : data
+  }
+
+  async #waitFor(id: string): Promise<void> {
+    this.#overdue.set(id, false)
+    await sleep(longestSpinner, this.files.signal)
+    this.#overdue.set(id, true)
+    for (const key of this.#keysOf(id)) this.host.redraw(key)
+  }
+
+  /** Begins a frame that draws these keys. */
+  beginFrame(keys: Set<string>): void {
+    if (this.#stalled.size > 0 && [...keys].some(isAsset)) this.#dropUnwanted()
+  }
+}

@@ -1,0 +1,73 @@
+// Finds the editor's asset manager. Version 1 of the editor gives it only to its own Vue components, so this searches Vue's tree.
+
+/** The editor's `assetProvider`. */
+export interface Provider {
+  upload: (blob: Blob, id: string, metadata?: object) => Promise<object>
+  resolveUrl: (id: string) => Promise<string>
+  storage?: string
+  maxRetries?: number
+  retryDelay?: number
+}
+
+type Listeners = Set<(id: string, error?: Error) => void>
+
+/** With the private parts of asset-sync 1.0. */
+export interface AssetManager {
+  provider: Provider
+  startListeners?: Listeners
+  completeListeners?: Listeners
+  errorListeners?: Listeners
+  upload: (id: string, blob: Blob, metadata?: object) => Promise<void>
+  cancelUpload: (id: string) => Promise<void>
+  resumePendingUploads: () => Promise<void>
+  getDisplayUrl: (id: string, size: object) => Promise<string | null>
+  hasPendingUpload: (id: string) => boolean
+  isUploading: (id: string) => boolean
+}
+
+interface Canvas {
+  getEditor(): object | null
+  getAssetManager?(): AssetManager | null
+}
+
+interface VNode {
+  component?: { provides: Record<symbol, Canvas | undefined>; subTree?: VNode } | null
+  suspense?: { activeBranch?: VNode; pendingBranch?: VNode } | null
+  children?: unknown
+}
+
+interface Editor {
+  _getContext?(): { resources?: { domElement?: HTMLElement | null } }
+}
+
+const canvasKey = Symbol.for('__woven_canvas__')
+
+export const elementOf = (editor?: Editor | null): HTMLElement | undefined => editor?._getContext?.().resources?.domElement ?? undefined
+
+function canvasBelow(node: VNode | undefined, element: HTMLElement): Canvas | undefined {
+  if (!node) return undefined
+  const { component, suspense, children } = node
+  const canvas = component?.provides[canvasKey]
+  if (canvas && elementOf(canvas.getEditor()) === element) return canvas
+  for (const child of [component?.subTree, suspense?.activeBranch, suspense?.pendingBranch, ...(Array.isArray(children) ? (children as VNode[]) : [])]) {
+    const found = canvasBelow(child, element)
+    if (found) return found
+  }
+  return undefined
+}
+
+/** Yields the nodes in which the editor's Vue app may be mounted. A dialog may have moved the editor out of its app. */
+function* containersOf(element: HTMLElement): Generator<object> {
+  for (let node: Node | undefined = element; node; node = node.parentNode ?? (node as ShadowRoot).host) yield node
+  yield* Array.from(element.ownerDocument?.querySelectorAll('*') ?? [])
+}
+
+export function assetManagerOf(editor: object): AssetManager | undefined {
+  const element = elementOf(editor)
+  if (!element) return undefined
+  for (const container of containersOf(element)) {
+    const manager = canvasBelow((container as { _vnode?: VNode })._vnode, element)?.getAssetManager?.()
+    if (manager?.provider) return manager
+  }
+  return undefined
+}

@@ -1,0 +1,23 @@
+/** A file could not be sent or fetched. */
+export class FileError extends Error {
+  override name = 'FileError'
+
+  constructor(
+    message: string,
+    /** Why another attempt would not help, as in the event `refused`. Without it, the failure may pass. */
+    readonly rule?: string,
+    /** How long the server has asked the page to wait, in milliseconds. */
+    readonly retryAfter = 0,
+  ) {
+    super(message)
+  }
+}
+
+/** An application's provider refuses a file for good with an error that has one of these as its `status`. */
+const finalStatuses: unknown[] = [400, 409, 413, 415, 422]
+
+export function fileErrorOf(error: unknown): FileError {
+  if (error instanceof FileError) return error
+  const { message = String(error), status } = (error ?? {}) as { message?: string; status?: unknown }
+  return new FileError(message, finalStatuses.includes(status) ? 'provider' : undefined)
+}

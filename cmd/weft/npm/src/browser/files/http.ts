@@ -1,0 +1,40 @@
+// One HTTP request. Only XMLHttpRequest reports an upload's progress, which tells a slow line from a dead one.
+
+export interface HttpRequest {
+  method: string
+  url: string
+  headers: Record<string, string>
+  body?: Blob
+  signal: AbortSignal
+  /** Called whenever bytes have moved. */
+  progressed: () => void
+}
+
+export interface HttpResponse {
+  status: number
+  body: Blob
+  header(name: string): string | null
+}
+
+export function request(given: HttpRequest): Promise<HttpResponse> {
+  return typeof XMLHttpRequest === 'undefined' ? withFetch(given) : withProgress(given)
+}
+
+async function withFetch({ url, method, headers, body, signal }: HttpRequest): Promise<HttpResponse> {
+  const response = await fetch(url, { method, headers, body, signal })
+  return { status: response.status, body: await response.blob(), header: (name) => response.headers.get(name) }
+}
+
+function withProgress({ url, method, headers, body, signal, progressed }: HttpRequest): Promise<HttpResponse> {
+  return new Promise((resolve, reject) => {
+    const transfer = new XMLHttpRequest()
+    transfer.open(method, url)
+    transfer.responseType = 'blob'
+    for (const [name, value] of Object.entries(headers)) transfer.setRequestHeader(name, value)
+    transfer.onprogress = transfer.upload.onprogress = progressed
+    transfer.onerror = transfer.onabort = () => reject(new Error('no answer'))
+    transfer.onload = () => resolve({ status: transfer.status, body: transfer.response as Blob, header: (name) => transfer.getResponseHeader(name) })
+    signal.addEventListener('abort', () => transfer.abort())
+    transfer.send(body)
+  })
+}

@@ -1,0 +1,109 @@
+// The uploads that wait for a room, in memory and under the keys USER/ROOM/uploads/KEY.
+import type { Disk } from '../disk.js'
+import type { Place } from './cache.js'
+import { FileError } from './error.js'
+
+export interface Upload {
+  /** Later uploads sort later. */
+  key: string
+  /** The file's id in the room. */
+  id: string
+  /** A copy has none until its file has been found. */
+  blob?: Blob
+  /** Whether the file was pasted, so that the room may have it already. */
+  isCopy?: boolean
+  /** Set if the file goes to the application's own provider, which gets this. */
+  metadata?: object
+  /** As in an edit. */
+  tab: string
+  time: number
+  madeAt: number
+}
+
+export async function storedUploads(disk: Disk, prefix: string): Promise<Upload[]> {
+  return (await disk.read(`${prefix}uploads/`)).map(([, upload]) => upload as Upload)
+}
+
+export interface OutboxOwner {
+  /** Returns nothing while the user's storage is not open. */
+  place(): Place | undefined
+  makeSpace(disk: Disk): Promise<unknown>
+  changed(): void
+}
+
+export class Outbox {
+  uploads: Upload[] = []
+  /** The connection to which each upload was last given. */
+  readonly #given = new WeakMap<Upload, Disk>()
+  readonly #unstored = new WeakSet<Upload>()
+  /** The keys that this tab has had, which a read that was under way must not bring back. */
+  readonly #known = new Set<string>()
+
+  constructor(readonly owner: OutboxOwner) {}
+
+  /** Whether the storage has refused an upload. */
+  get hasFailed(): boolean {
+    return this.uploads.some((upload) => this.#unstored.has(upload))
+  }
+
+  add(upload: Upload): void {
+    this.#known.add(upload.key)
+    this.uploads.push(upload)
+  }
+
+  /** Gives a copy its file. */
+  fill(upload: Upload, blob: Blob): void {
+    upload.blob = blob
+    this.#given.delete(upload)
+    this.save()
+  }
+
+  /** Stores what the present connection has not been given, and with `retry` also what it has refused. */
+  save(retry = false): void {
+    const place = this.owner.place()
+    if (!place) return
+    for (const upload of this.uploads) {
+      if (this.#given.get(upload) !== place.disk || (retry && this.#unstored.has(upload))) void this.#store(place, upload)
+    }
+  }
+
+  async #store({ disk, prefix }: Place, upload: Upload): Promise<void> {
+    const key = `${prefix}uploads/${upload.key}`
+    this.#given.set(upload, disk)
+    try {
+      await disk.write([[key, upload]]).catch(async () => {
+        await this.owner.makeSpace(disk)
+        if (this.uploads.includes(upload)) await disk.write([[key, upload]])
+      })
+      this.#unstored.delete(upload)
+      // The user may move or change the file that they have dropped, so the stored bytes take its place.
+      const [stored] = await disk.read(key)
+      upload.blob = (stored?.[1] as Upload | undefined)?.blob ?? upload.blob
+    } catch {
+      this.#unstored.add(upload)
+    }
+    this.owner.changed()
+  }
+
+  /** Takes over stored uploads. Repeating an upload is harmless, so two tabs may have the same one. */
+  async adopt(isWanted: (upload: Upload) => Promise<boolean> | boolean = () => true): Promise<void> {
+    const place = this.owner.place()
+    if (!place) return
+    for (const upload of await storedUploads(place.disk, place.prefix)) {
+      if (!(await isWanted(upload)) || this.#known.has(upload.key)) continue
+      this.#given.set(upload, place.disk)
+      this.add(upload)
+    }
+  }
+
+  remove(upload: Upload): void {
+    this.uploads = this.uploads.filter((other) => other !== upload)
+    const place = this.owner.place()
+    place?.disk.write([[`${place.prefix}uploads/${upload.key}`]]).catch(() => {}) // it would only be sent again
+  }
+}
+
+/** Throws if the room has been erased since the user added a file, which must not bring a part of the room back. */
+export function checkErasure({ madeAt }: Upload, erased = 0): void {
+  if (madeAt > 0 && madeAt < erased) throw new FileError('the room has been erased', 'erased')
+}

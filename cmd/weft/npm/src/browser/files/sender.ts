@@ -1,0 +1,82 @@
+// Sends uploads, a few at a time, and repeats each until it is stored or refused.
+import { Timer } from '../waiting.js'
+import { fileErrorOf } from './error.js'
+import type { FileError } from './error.js'
+import type { Upload } from './outbox.js'
+
+/** In milliseconds. The pause doubles from `retryDelay`. After `maxRetries` an upload has stalled, but the attempts go on. */
+export interface Patience {
+  retryDelay: number
+  maxRetries: number
+  longestPause: number
+}
+
+export interface SenderOwner {
+  /** Returns the uploads that may be sent now. */
+  sendable(): Upload[]
+  patience(upload: Upload): Patience
+  transfer(upload: Upload): Promise<unknown>
+  /** Takes an upload out of the queue. */
+  settle(upload: Upload, refusal?: FileError): Promise<void>
+  stalled(upload: Upload, error: FileError): void
+  changed(): void
+}
+
+/** More would only share the same line, and hold up the edits. */
+const mostAtOnce = 2
+
+export class Sender {
+  readonly #running = new Set<Upload>()
+  readonly #setbacks = new Map<Upload, { failures: number; pause: Timer; stall?: FileError }>()
+
+  constructor(
+    readonly owner: SenderOwner,
+    readonly signal: AbortSignal,
+  ) {
+    signal.addEventListener('abort', () => this.reset())
+  }
+
+  /** Returns the last error of an upload that has stalled. */
+  stallOf(upload: Upload): FileError | undefined {
+    return this.#setbacks.get(upload)?.stall
+  }
+
+  /** Forgets all failures, as after an outage. */
+  reset(): void {
+    for (const { pause } of this.#setbacks.values()) pause.clear()
+    this.#setbacks.clear()
+  }
+
+  send(): void {
+    for (const upload of this.owner.sendable()) {
+      if (this.signal.aborted || this.#running.size >= mostAtOnce) return
+      if (!this.#running.has(upload) && !this.#setbacks.get(upload)?.pause.isSet) void this.#attempt(upload)
+    }
+  }
+
+  async #attempt(upload: Upload): Promise<void> {
+    this.#running.add(upload)
+    const error = await this.owner.transfer(upload).then(() => undefined, fileErrorOf)
+    if (this.signal.aborted) return
+    if (error && !error.rule) {
+      this.#failed(upload, error)
+    } else {
+      this.#setbacks.delete(upload)
+      await this.owner.settle(upload, error)
+    }
+    this.#running.delete(upload)
+    this.owner.changed()
+  }
+
+  #failed(upload: Upload, error: FileError): void {
+    const { retryDelay, maxRetries, longestPause } = this.owner.patience(upload)
+    const setback = this.#setbacks.get(upload) ?? { failures: 0, pause: new Timer() }
+    this.#setbacks.set(upload, setback)
+    setback.pause.set(error.retryAfter || Math.min(retryDelay * 2 ** setback.failures, longestPause), () => this.send())
+    if (error.retryAfter) return // waiting for one's turn is no failure
+    setback.failures++
+    if (setback.failures <= maxRetries || setback.stall) return
+    setback.stall = error
+    this.owner.stalled(upload, error)
+  }
+}
