@@ -15,6 +15,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
 )
 
@@ -31,7 +32,18 @@ var (
 const longRequest = 16 << 10
 
 func (n *Node) host() driver.Host {
-	return driver.Host{Ask: n.request, Limits: n.config.Limits.Limits, Storage: n.config.archive, Rules: n.config.Rules, Journal: n.config.Journal}
+	return driver.Host{
+		Ask: n.request, Limits: n.config.Limits.Limits, Storage: n.config.archive, Rules: n.config.Rules, Journal: n.config.Journal,
+		Files: n.files(), Archive: n.archiveNow,
+	}
+}
+
+// files returns the files in the archive, or nil. Other storages are not made for several nodes.
+func (n *Node) files() *filestore.Store {
+	if files := filestore.Of(n.config.Storage); files != nil && files.History != nil {
+		return files
+	}
+	return nil
 }
 
 // request sends a request to a room.

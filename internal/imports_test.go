@@ -13,7 +13,7 @@ const module = "github.com/weftsync/weft/"
 // A name that ends in a slash is the folder of the names that follow it on its line.
 var layers = []string{
 	"internal/ canvas flow histogram jsonequal jsonid near osfile pieces poll program rawtcp rollback roomkey usertext varint",
-	"internal/ logfile redistest rolename storeserver yamlfile room/ budget journal protocol span trace",
+	"internal/ filestore logfile redistest rolename storeserver yamlfile room/ budget journal protocol span trace",
 	"internal/rules",
 	"internal/engine/ enginetest meta patch",
 	"internal/engine/ value",
@@ -25,7 +25,8 @@ var layers = []string{
 	"internal/ driver wal writebehind",
 	"room/history",
 	"room",
-	"internal/ roomfile schema1 room/ hosttest rulesfile webhook",
+	"internal/ filehttp roomfile schema1 room/ hosttest rulesfile webhook",
+	"room/files",
 	"store/archive/internal/format",
 	"store/archive/internal/objects",
 	"store/archive/internal/ lease rooms",
@@ -33,8 +34,8 @@ var layers = []string{
 	"store/archive",
 	"store/archive/internal/bucket",
 	"store/archive/internal/ azblob gcs",
-	"store store/storetest store/archive/archivetest store/archive/folder store/archive/postgres store/archive/s3 room/ roomhttp webhook/queuetest",
-	"store/archive/ internal/fixture location",
+	"store/storetest store/archive/archivetest store/archive/folder store/archive/postgres store/archive/s3 room/ roomhttp webhook/queuetest",
+	"store store/archive/ internal/fixture location",
 
 	"authz/internal/ authz call",
 	"authz/ apikeys jwtauth webhook internal/authztest",

@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -16,7 +17,10 @@ var _ Host = (*Manager)(nil)
 type driven = driver.Driven
 
 func (m *Manager) host() driver.Host {
-	return driver.Host{Ask: m.ask, Limits: m.config.Limits.Limits, Storage: m.config.Storage, Rules: m.config.Rules, Journal: m.config.Journal, CPU: m.cpu}
+	return driver.Host{
+		Ask: m.ask, Limits: m.config.Limits.Limits, Storage: m.config.Storage, Rules: m.config.Rules, Journal: m.config.Journal, CPU: m.cpu,
+		Files: filestore.Of(m.config.Storage), Archive: m.Flush,
+	}
 }
 
 // ask sends a request to a room, loading the room if necessary. If the request may change the

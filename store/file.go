@@ -82,6 +82,7 @@ var errLocked = errors.New("locked")
 // folder is in use.
 type File struct {
 	housed
+	withFiles
 
 	// fixed after construction
 	dir      string
@@ -126,6 +127,7 @@ func NewFile(dir string) (*File, error) {
 	}
 	f := &File{dir: dir}
 	f.housed = wal.NewHoused(f.walHome)
+	f.withFiles = filesIn(dir, f)
 	f.disk = osDisk.with(&f.spare)
 	f.spare.restore()
 	if err := f.open(); err != nil {
@@ -173,7 +175,7 @@ func (f *File) open() (err error) {
 	}
 	f.takeOn(previous)
 	f.home = readHome(f.dir, previous)
-	if err := removeLeftovers(f.dir); err != nil {
+	if err := errors.Join(removeLeftovers(f.dir), removeUnfinishedPieces(f.dir)); err != nil {
 		return fmt.Errorf("the data folder %q cannot be cleaned of temporary files: %w", f.dir, err)
 	}
 	lacks, err := f.disk.tryWriting(f.dir)

@@ -24,6 +24,8 @@ import (
 // In a published server's folder, a room's id is the file name without ".json". A file may also be
 // in a subfolder, which supplies the part of the id before a slash.
 type Folder struct {
+	withFiles
+
 	dir       string
 	lock      *os.File          // nil: no File has ever used the folder
 	files     map[string]string // room id to path, relative to dir
@@ -37,7 +39,7 @@ type Folder struct {
 // OpenFolder opens a folder and locks out any File until the Folder is closed. Errors are sentences
 // that name the folder, and wrap [ErrInUse] if it is already locked.
 func OpenFolder(dir string) (*Folder, error) {
-	f := &Folder{dir: dir, log: new(wal.Tails)}
+	f := &Folder{withFiles: filesIn(dir, nil), dir: dir, log: new(wal.Tails)}
 	if err := f.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("the folder %q cannot be read: %w", dir, err), f.Close())
 	}
@@ -63,13 +65,13 @@ func OpenRoomFile(path string) (*Folder, error) {
 	}
 	target, err := filepath.EvalSymlinks(path)
 	if errors.Is(err, fs.ErrNotExist) && isOnlyLogged(log, id) {
-		return &Folder{log: log, logged: []string{id}}, nil
+		return &Folder{withFiles: filesIn(dir, nil), log: log, logged: []string{id}}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the file %q cannot be read: %w", path, err)
 	}
 	files := map[string]string{id: filepath.Base(target)}
-	return &Folder{log: log, dir: filepath.Dir(target), files: files, unsettled: lacksLog(filepath.Clean(dir))}, nil
+	return &Folder{withFiles: filesIn(dir, nil), log: log, dir: filepath.Dir(target), files: files, unsettled: lacksLog(filepath.Clean(dir))}, nil
 }
 
 func (f *Folder) open() error {

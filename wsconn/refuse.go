@@ -1,6 +1,7 @@
 package wsconn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/filehttp"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -154,27 +156,32 @@ func (s *Server) noteRefusal(no *refusal, t admission) {
 // refuse answers a request that is not upgraded.
 func (s *Server) refuse(w http.ResponseWriter, no *refusal, t admission) {
 	s.noteRefusal(no, t)
+	w.Header().Set("Connection", "close") // frames sent with the request must not be read as another request
+	writeRefusal(w, no.shown())
+	// Flush before the request counts as answered, since shutdown waits no longer than that.
+	_ = http.NewResponseController(w).Flush()
+}
+
+// shown returns what the client is told.
+func (no *refusal) shown() filehttp.Refusal {
 	row := refusalTable[no.reason]
+	return filehttp.Refusal{Reason: row.label, Status: cmp.Or(no.status, row.status), Retry: row.retry, Text: no.text}
+}
+
+func writeRefusal(w http.ResponseWriter, no filehttp.Refusal) {
 	h := w.Header()
-	body := no.text + "\n"
+	body := no.Text + "\n"
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", "no-store")
-	h.Set("Weft-Reason", row.label)
-	h.Set("Connection", "close") // frames sent with the request must not be read as another request
-	if row.retry > 0 {
-		h.Set("Retry-After", strconv.Itoa(row.retry))
+	h.Set("Weft-Reason", no.Reason)
+	if no.Retry > 0 {
+		h.Set("Retry-After", strconv.Itoa(no.Retry))
 	}
-	status := row.status
-	if no.status != 0 {
-		status = no.status
-	}
-	if status == http.StatusUnauthorized {
+	if no.Status == http.StatusUnauthorized {
 		h.Set("WWW-Authenticate", "Bearer") // a 401 must name a scheme
 	}
-	w.WriteHeader(status)
+	w.WriteHeader(no.Status)
 	_, _ = io.WriteString(w, body)
-	// Flush before the request counts as answered, since shutdown waits no longer than that.
-	_ = http.NewResponseController(w).Flush()
 }

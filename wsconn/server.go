@@ -151,6 +151,8 @@ type Server struct {
 	ended      sync.Once
 	draining   atomic.Bool // new connections are refused; set with mu held
 
+	fileFailures rate.Sometimes // limits their lines in the log
+
 	mu       sync.Mutex
 	conns    map[*conn]struct{}
 	guests   map[*guest]struct{} // counted in arriving
@@ -176,6 +178,7 @@ func NewServer(c Config) (*Server, error) {
 		s.accounts[w] = map[string]*account{}
 	}
 	s.entrance = newEntrance(&s.config)
+	s.fileFailures.Interval = time.Second
 	s.refused.notify = c.OnRefused
 	s.passedOver = rate.NewLimiter(passOverRate, passOverRate)
 	if c.AcceptRate > 0 {

@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/internal/rules"
@@ -28,6 +29,10 @@ type Host struct {
 	Limits protocol.Limits
 	// Storage may be a [Salvager].
 	Storage any
+	// Files is nil if the storage cannot keep files.
+	Files *filestore.Store
+	// Archive returns once an archive has a room's changes so far.
+	Archive func(ctx context.Context, room string) error
 	// Rules and Journal may be nil.
 	Rules   *rules.Rules
 	Journal *journal.Journal
@@ -128,8 +133,10 @@ func (h Host) Create(ctx context.Context, room string, s *document.Snapshot) (me
 
 // Delete deletes a room.
 func (h Host) Delete(ctx context.Context, room string, closedFor time.Duration) error {
-	_, err := h.send(ctx, room, request.NewDelete(closedFor))
-	return err
+	if _, err := h.send(ctx, room, request.NewDelete(closedFor)); err != nil {
+		return err
+	}
+	return h.dropFiles(ctx, room)
 }
 
 // CreateGuarded is Create with a guard.
@@ -143,8 +150,10 @@ func (h Host) CreateGuarded(ctx context.Context, room string, s *document.Snapsh
 
 // DeleteGuarded is Delete with a guard.
 func (h Host) DeleteGuarded(ctx context.Context, room string, closedFor time.Duration, g request.Guard) error {
-	_, err := request.GuardedOutcome(h.send(ctx, room, request.NewGuardedDelete(closedFor, g)))
-	return err
+	if _, err := request.GuardedOutcome(h.send(ctx, room, request.NewGuardedDelete(closedFor, g))); err != nil {
+		return err
+	}
+	return h.dropFiles(ctx, room)
 }
 
 // Restore puts a room back to an earlier document.
@@ -230,5 +239,14 @@ func NoSession(id string) error { return fmt.Errorf("%w: %s", ErrNoSession, id) 
 func (h Host) Erase(ctx context.Context, room string, closedFor time.Duration, g request.Guard) (meta.Info, error) {
 	r := request.NewGuardedDelete(closedFor, g)
 	r.Kind = request.AskErase
-	return request.GuardedOutcome(h.send(ctx, room, r))
+	info, err := request.GuardedOutcome(h.send(ctx, room, r))
+	if errors.Is(err, request.ErrNoRoom) && h.Files != nil && g.If == nil {
+		if err = h.createForFiles(ctx, room); err == nil {
+			info, err = request.GuardedOutcome(h.send(ctx, room, r))
+		}
+	}
+	if err != nil {
+		return info, err
+	}
+	return info, h.dropFiles(ctx, room)
 }

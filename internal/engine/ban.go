@@ -3,6 +3,7 @@ package engine
 import (
 	"strings"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -12,7 +13,11 @@ func (s *State) Bars(client string, now int64) *protocol.Close { return Bars(s, 
 
 // Bars returns why a client may not join, or nil if it may. Its subject may be empty.
 func Bars(s *State, client, subject string, now int64) *protocol.Close {
-	r := s.doc.Record()
+	return RecordBars(s.doc.Record(), client, subject, now)
+}
+
+// RecordBars is [Bars] for a room that has the given record.
+func RecordBars(r meta.Record, client, subject string, now int64) *protocol.Close {
 	if r.Deleted != 0 && r.Deleted > now {
 		return &protocol.CloseRoomDeleted
 	}

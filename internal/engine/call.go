@@ -28,6 +28,9 @@ func (s *State) ask(e *Event) {
 	if c.answer.Bans = inEffect(meta.Record{Bans: s.doc.Record().Bans}, s.now).Bans; c.Kind == request.AskBans {
 		c.answer.Subjects = inEffect(s.doc.Record(), s.now).Subjects
 	}
+	if c.Kind == request.AskBans && c.Whole {
+		c.answer.Removal = &request.Removal{Deleted: s.doc.Record().Deleted, Erased: s.doc.Record().Erased}
+	}
 	if !c.repeated {
 		c.answer.Info = s.info()
 	}

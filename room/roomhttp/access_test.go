@@ -28,6 +28,13 @@ var rights = map[string]struct {
 	scope string
 	room  bool
 }{
+	"listFiles":          {RoomsRead, aboutRoom},
+	"getFile":            {RoomsRead, aboutRoom},
+	"listRoomsWithFiles": {RoomsRead, false},
+	"putFile":            {RoomsEdit, aboutRoom},
+	"deleteFile":         {RoomsWrite, aboutRoom},
+	"pruneFiles":         {RoomsWrite, aboutRoom},
+
 	"listRooms":      {RoomsRead, false}, // lists only the key's rooms
 	"getRoom":        {RoomsRead, aboutRoom},
 	"createRoom":     {RoomsWrite, aboutRoom},

@@ -26,6 +26,7 @@ import (
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/webhook"
 )
 
@@ -46,6 +47,8 @@ type Config struct {
 	Revocations Revocations
 	// Webhooks administers the webhooks. Nil means there are none.
 	Webhooks *webhook.Desk
+	// Files has the files of the host's rooms. If nil, their routes answer 501.
+	Files *files.Service
 	// Limits are the limits of the host's rooms.
 	Limits room.Limits
 	// Budget is the process's memory budget. While it is full, no room is created or copied.
@@ -111,6 +114,7 @@ type api struct {
 	moderator room.Moderator // nil if the host is none
 	driven    driver.Host    // zero, and so without rules, unless the host is one of Weft's
 	cpu       *flow.CPU      // the host's, if it shares that
+	files     *files.Service // nil if the host cannot keep files
 	mux       *http.ServeMux
 	spec      *huma.OpenAPI
 	bodies    *bodies
@@ -143,6 +147,10 @@ func New(c Config) (http.Handler, error) {
 	a.moderator, _ = c.Host.(room.Moderator)
 	a.driven, _ = driver.HostOf(c.Host)
 	a.cpu = cmp.Or(a.driven.CPU, flow.NewCPU(flow.HalfOfProcessors()))
+	a.files = c.Files
+	if a.files == nil { // a backup must still learn of the files that were stored earlier
+		a.files, _ = files.New(files.Config{Host: c.Host, Budget: c.Budget})
+	}
 	var err error
 	if a.metrics, err = newMetrics(c.Registerer, a.driven.Rules); err != nil {
 		return nil, fmt.Errorf("roomhttp: %w", err)
@@ -198,7 +206,7 @@ func nothing(w http.ResponseWriter, _ *http.Request) {
 // operations returns all API operations.
 func (a *api) operations() []operation {
 	return slices.Concat(a.roomOperations(), a.exportOperations(), a.documentOperations(), a.entityOperations(), a.schemaOperations(),
-		a.changeOperations(), a.historyOperations(), a.versionOperations(), a.ruleOperations(),
+		a.changeOperations(), a.historyOperations(), a.versionOperations(), a.fileOperations(), a.ruleOperations(),
 		a.sessionOperations(), a.banOperations(), a.subjectOperations(), a.presenceOperations(), a.sayOperations(), a.nodeOperations(), a.eventOperations(), a.traceOperations(),
 		a.revocationOperations(), a.webhookOperations(), a.partitionOperations(), a.archiveOperations(), a.meOperations())
 }

@@ -26,7 +26,7 @@ const (
 	theAPI keeper = iota
 	// theRoom stores the key with the change that it makes; see [exchange.idempotency].
 	theRoom
-	// nobody is for an operation that is meant to be repeated, and whose effect soon ends by itself.
+	// nobody is for an operation that does no harm when it is repeated.
 	nobody
 )
 

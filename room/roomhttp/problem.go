@@ -4,13 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"time"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/filehttp"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/webhook"
 )
@@ -90,6 +90,12 @@ var problems = []struct {
 	{webhook.ErrNoEndpoint, http.StatusNotFound, "GET /v1/webhooks lists them"},
 	{room.ErrNotListed, http.StatusNotImplemented, "ask for rooms by their ids"},
 	{driver.ErrNoRules, http.StatusNotImplemented, "start it with --rules-file"},
+	{files.ErrBadID, http.StatusBadRequest, "a UUID will do"},
+	{files.ErrNoFile, http.StatusNotFound, "GET the room's files"},
+	{files.ErrDiffers, http.StatusConflict, "a file never changes, so use another id"},
+	{files.ErrTooLarge, http.StatusRequestEntityTooLarge, "see --max-file-bytes"},
+	{files.ErrRoomFull, http.StatusRequestEntityTooLarge, "run `weft files prune`, or see --max-room-file-bytes"},
+	{files.ErrDamaged, http.StatusInternalServerError, "DELETE it, and PUT it again from a backup"},
 	{history.ErrNoHistory, http.StatusNotImplemented, "start the server with --archive-url"},
 	{history.ErrNoVersion, http.StatusNotFound, "GET the room's versions"},
 	{history.ErrNoTimestamp, http.StatusBadRequest, "nothing has changed; the room's history lists its timestamps"},
@@ -139,6 +145,8 @@ func (x *exchange) trouble(err error) *Problem {
 			"the node keeps trying. To learn when it is saved, send this again; a document change needs the same Idempotency-Key")
 	case x.r.Method == http.MethodGet || x.r.Method == http.MethodHead:
 		return problem(http.StatusServiceUnavailable, "%stry again", away)
+	case x.op.id == "putFile" || x.op.id == "pruneFiles":
+		return problem(http.StatusServiceUnavailable, "%sit is safe to send this again", away)
 	case x.op.keys == theRoom && x.header(idempotencyKey) != "":
 		return problem(http.StatusServiceUnavailable, "%ssend this again with the same Idempotency-Key, and it is applied only once", away)
 	case errors.As(err, new(*room.NotAsked)):
@@ -164,29 +172,6 @@ func (a *api) fail(x *exchange, noted *noting, err error) {
 		a.config.Logger.Warn("a request to the API has failed", "operation", x.op.id, "room", truncate(x.room), "error", err)
 	}
 	if noted.status == 0 {
-		refuse(noted, x.r, p)
-	}
-}
-
-const (
-	// restRead is how much of an unread body net/http drains by itself.
-	restRead = 256 << 10
-	// linger is how long a larger body is drained.
-	linger = 10 * time.Second
-)
-
-// refuse writes a problem and drains the request body. Many clients read the response only after
-// sending everything, and would otherwise see a broken connection.
-func refuse(w http.ResponseWriter, r *http.Request, p refusal) {
-	asksFirst := r.Header.Get("Expect") != "" // so the body has not started
-	if asksFirst || r.ContentLength >= 0 && r.ContentLength <= restRead {
-		p.Answer(w)
-		return
-	}
-	socket := http.NewResponseController(w)
-	_ = socket.EnableFullDuplex() // HTTP/2 is always full duplex
-	p.Answer(w)
-	if socket.Flush() == nil && socket.SetReadDeadline(time.Now().Add(linger)) == nil {
-		_, _ = io.Copy(io.Discard, r.Body)
+		filehttp.Refuse(noted, x.r, p.Answer)
 	}
 }

@@ -53,14 +53,14 @@ func (a *api) roomOperations() []operation {
 			does: "Deletes a room. Its clients are disconnected, and nobody can join it for a day, or until it is recreated.",
 			params: append([]*huma.Param{
 				query("closedFor", "string", "How long nobody can join it, such as 1h, instead of a day."),
-				query("erase", "boolean", "Also removes its content and history for good, even if it is already deleted. No returning page brings them back."),
+				query("erase", "boolean", "Also removes its content, files and history for good, even if it is already deleted. No returning page brings them back."),
 			}, conditionHeaders...),
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound, http.StatusNotImplemented},
 			conditional: true, keys: theRoom, do: a.deleteRoom,
 		},
 		{
 			method: "POST", path: "/v1/rooms/{room}/copy", id: "copyRoom", scope: RoomsWrite,
-			does: "Creates another room from this room's document, now or as it was. Deleted components are not copied.",
+			does: "Creates another room from this room's document, now or as it was, and its files. Deleted components are not copied.",
 			params: []*huma.Param{
 				ifMatchHeader, ifUnmodifiedSinceHeader,
 				header("If-None-Match", "ETags that the document must not have. Or `*`: if the new room exists already, the answer is 412 and not 409."),
@@ -339,6 +339,9 @@ func (a *api) copyRoom(x *exchange) error {
 	if err := ofOriginal.check(asOf(info, snapshot)); err != nil {
 		return err
 	}
+	if err := a.copyFiles(x, c.To); err != nil {
+		return err
+	}
 	return a.create(x, c.To, snapshot.WithoutTombstones(), g, nil)
 }
 
@@ -363,6 +366,9 @@ func (a *api) copyAt(x *exchange, at history.Moment, c conditions, to string, g 
 		err = a.fits(snapshot.Size())
 	}
 	if err != nil {
+		return err
+	}
+	if err := a.copyFiles(x, to); err != nil {
 		return err
 	}
 	return a.create(x, to, snapshot.WithoutTombstones(), g, used)

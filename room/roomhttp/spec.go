@@ -66,6 +66,8 @@ func (a *api) describe(o *operation) *huma.Operation {
 	for _, status := range errors {
 		r := &huma.Response{Description: http.StatusText(status)}
 		switch {
+		case status == http.StatusOK:
+			r.Content = a.content(o.gives, o.id+"Answer")
 		case status == http.StatusGone:
 			r.Content = a.content(types{"application/problem+json": Gone{}}, "")
 		case status == http.StatusUnprocessableEntity:

@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
@@ -40,6 +41,7 @@ var ErrUnfit = objects.ErrUnfit
 // Archive holds rooms. It is safe for concurrent use.
 type Archive struct {
 	housed
+	withFiles
 
 	store   *rooms.Store
 	checker *checker
@@ -48,6 +50,8 @@ type Archive struct {
 	now       func() time.Time
 	thinning  chan struct{} // a semaphore of one, because thinning a room holds its document in memory
 }
+
+type withFiles = filestore.Holder
 
 var _ interface {
 	room.Storage
@@ -92,6 +96,7 @@ func Open(ctx context.Context, c Config) (*Archive, error) {
 	}
 	st.ID = rec.ID
 	a := &Archive{store: st, checker: newChecker(), retention: cmp.Or(c.Retention, DefaultRetention), now: time.Now, thinning: make(chan struct{}, 1)}
+	a.withFiles = filestore.Hold(st.Files())
 	a.housed = wal.NewHoused(func(token string) wal.Home { return a.walHome(token, rec) })
 	return a, nil
 }

@@ -181,6 +181,8 @@ func (a *Archive) visit(ctx context.Context, key string, now time.Time, since in
 		}
 	case h.Thinned.At <= since:
 		return 0, nil
+	default:
+		a.thinFiles(ctx, id, h)
 	}
 	return steps, a.store.Sweep(ctx, id)
 }

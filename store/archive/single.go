@@ -48,6 +48,7 @@ var (
 // clock; see [room.Forgotten].
 type Single struct {
 	housed
+	withFiles
 
 	archive     *Archive
 	holder      *leaseholder
@@ -82,6 +83,7 @@ func (a *Archive) Single(ctx context.Context, c SingleConfig) (*Single, error) {
 		return nil, err
 	}
 	s := &Single{archive: a, storing: flow.NewSemaphore(1), writers: map[string]func(context.Context, Update) error{}, failures: map[string]bool{}}
+	s.withFiles = a.withFiles
 	s.housed = wal.NewHoused(func(string) wal.Home { return s.holder.walHome() })
 	config := lease.Config{
 		Claim: writebehind.Claim{Node: c.Name}, Yield: c.Yield, OnHandover: c.OnAsked, OnFenced: c.OnFenced, OnRollback: s.notifyRollback,

@@ -38,10 +38,25 @@ func (a *Archive) thinStep(ctx context.Context, id string, now time.Time, due fu
 			if err := a.store.SwapHead(ctx, id, &t.Head); err != nil {
 				return err
 			}
-			return a.store.Remove(ctx, format.Without(was.ObjectKeys(id), append(kept, t.ObjectKeys(id)...)))
+			if err := a.store.Remove(ctx, format.Without(was.ObjectKeys(id), append(kept, t.ObjectKeys(id)...))); err != nil {
+				return err
+			}
+			a.thinFiles(ctx, id, &t.Head)
+			return nil
 		})
 	})
 	return more, err
+}
+
+// thinFiles removes the files from before a room's deletion that its history no longer names. Only a deleted room loses
+// files by itself, because no page can still undo its way back to them. After a failure, the next round tries again.
+func (a *Archive) thinFiles(ctx context.Context, id string, h *format.Head) {
+	if h.Exists || h.Changed == 0 {
+		return
+	}
+	if _, _, err := a.store.Files().Room(id, h.Erased).Prune(ctx, room.FromClock(h.Changed), a.store.History(ctx, id), false); err != nil {
+		a.store.WarnOrphans(id, err)
+	}
 }
 
 // thinner builds the thinned successor of the expanded head was.

@@ -20,6 +20,8 @@ type Answer struct {
 	Bans    []meta.Ban `json:"bans,omitempty"`
 	// Subjects has the measures about subjects, in the answer to an [AskBans].
 	Subjects []meta.Measure `json:"subjects,omitempty"`
+	// Removal is set in the answer to an [AskBans] with [Request.Whole], from release 0.6 on.
+	Removal *Removal `json:"removal,omitempty"`
 	// Restored is set if a restore or a revert was carried out.
 	Restored *meta.Restored `json:"restored,omitempty"`
 	// Skipped lists the keys, as canonical JSON strings, that a revert left because of changes after [Past.Upto].
@@ -33,6 +35,12 @@ type Answer struct {
 	// Snapshot is the result of a read, and Patches is the patches that a write has applied.
 	Snapshot *document.Snapshot `json:"-"`
 	Patches  json.RawMessage    `json:"-"`
+}
+
+// Removal has the fields of a [meta.Record] that say whether the room was deleted or erased.
+type Removal struct {
+	Deleted int64 `json:"deleted,omitempty"`
+	Erased  int64 `json:"erased,omitempty"`
 }
 
 // RoomFailed is the refusal of a room whose engine has panicked.

@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/adminpage"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/roomhttp"
 )
 
@@ -20,8 +21,9 @@ import (
 // available.
 type api struct {
 	handler atomic.Pointer[http.Handler]
-	hooks   *webhooks // nil without webhooks; set before start
-	keys    keys      // empty if the settings have none
+	hooks   *webhooks      // nil without webhooks; set before start
+	files   *files.Service // nil while files are off; set before start
+	keys    keys           // empty if the settings have none
 	access  roomhttp.Access
 	standby *standby // nil unless this is a single node with an archive
 }
@@ -103,7 +105,7 @@ func (a *api) start(s *server, host room.Host, revoked *revoke.List) error {
 	c := roomhttp.Config{
 		Host: host, Access: a.access, Node: nodeName(o), Limits: o.Rooms.Limits, Budget: o.Rooms.Budget,
 		DeletedRoomTTL: o.DeletedRoomTTL, Logger: s.log, Registerer: s.metrics, Revocations: revoked,
-		Version: s.build.Version, Settings: map[string]roomhttp.Setting{},
+		Version: s.build.Version, Settings: map[string]roomhttp.Setting{}, Files: a.files,
 	}
 	for name, v := range o.Values(s.table) {
 		c.Settings[name] = roomhttp.Setting(v)

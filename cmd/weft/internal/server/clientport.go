@@ -12,6 +12,7 @@ import (
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/roomhttp"
 	"github.com/weftsync/weft/wsconn"
@@ -29,6 +30,7 @@ type clientPort struct {
 
 	revoked    atomic.Pointer[revoke.List] // set before the port opens
 	hooks      atomic.Pointer[webhooks]
+	files      atomic.Pointer[files.Service] // nil while files are off
 	playground atomic.Pointer[http.Handler]
 }
 
@@ -55,7 +57,7 @@ func (s *server) openPort(rooms wsconn.Rooms) (err error) {
 		return err
 	}
 	door.sockets = p.sockets.Connections
-	l, err := door.listen(o.Listen, publicHandler(p.sockets, p.pages, s.log), c.HandshakeTimeout, s.log)
+	l, err := door.listen(o.Listen, s.withFiles(publicHandler(p.sockets, p.pages, s.log)), c.HandshakeTimeout, s.log)
 	if err != nil {
 		return fmt.Errorf("listen: %w", err)
 	}

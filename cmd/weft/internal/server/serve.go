@@ -3,7 +3,7 @@
 //   - listener.go, gate.go, headerlines.go: the HTTP ports and their limits
 //   - admin.go, api.go, hosts.go: health, metrics and the HTTP API, and who may use them
 //   - auth.go: the authorizer of clients
-//   - clientport.go, playground.go: the client port, and its pages
+//   - clientport.go, playground.go, roomfiles.go: the client port, its pages, and the rooms' files
 //   - rooms.go, node.go, webhooks.go: the rooms, on one node or in a cluster, and their events
 //   - archive.go, single.go, takeover.go: the archive, and how one node uses it instead of a data folder
 //   - succession.go, standby.go: when that node takes the archive from another, and how it serves until then
@@ -218,6 +218,10 @@ func (s *server) connect(ctx context.Context, rooms roomHost, backend *api) erro
 	s.useRevocations(ctx, revoked)
 	backend.hooks = rooms.webhooks()
 	s.port.hooks.Store(backend.hooks)
+	if err := s.openFiles(rooms.host()); err != nil {
+		return err
+	}
+	backend.files = s.port.files.Load()
 	if err := backend.start(s, rooms.host(), revoked); err != nil {
 		return err
 	}

@@ -94,6 +94,7 @@ func (o *Server) check(t Table, unread bool) (problems []error) {
 		}
 	}
 	add(o.chooseWAL(t))
+	add(o.chooseFiles(t, archived || !shared))
 	add(o.Webhooks.check(t))
 	return append(problems, o.checkAuth(t, unread)...)
 }

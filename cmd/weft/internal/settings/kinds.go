@@ -223,15 +223,24 @@ func ShortDuration(d time.Duration) string {
 
 // Size is a number of bytes, least or more.
 func Size(p *int, least int) Kind {
-	return tidied(p, "BYTES", func(text string) (int, error) {
+	return sizeUpTo(p, least, math.MaxInt/2, "what this machine can address")
+}
+
+// storedSize is a Size that need not fit into memory.
+func storedSize(p *int64, least int, most uint64) Kind {
+	return sizeUpTo(p, least, most, humanize.IBytes(most))
+}
+
+func sizeUpTo[N int | int64](p *N, least int, most uint64, mostInWords string) Kind {
+	return tidied(p, "BYTES", func(text string) (N, error) {
 		v, err := humanize.ParseBytes(text)
 		if err != nil || strings.Contains(text, ",") { // the library drops commas: 1,5MB would be 15 MB
 			return 0, errors.New("is not a number of bytes, such as 8388608, 8MiB or 32MB")
 		}
-		if v < uint64(least) || v > math.MaxInt/2 {
-			return 0, fmt.Errorf("is not between %s and what this machine can address", shortSize(least))
+		if v < uint64(least) || v > most {
+			return 0, fmt.Errorf("is not between %s and %s", shortSize(least), mostInWords)
 		}
-		return int(v), nil
+		return N(v), nil
 	})
 }
 

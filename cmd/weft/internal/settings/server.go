@@ -29,6 +29,7 @@ type Server struct {
 	Sockets          wsconn.Config
 	Auth             Auth
 	Webhooks         Webhooks
+	Files            RoomFiles
 
 	MemoryLimit int // bytes; 0 derives it from the machine
 
@@ -116,6 +117,7 @@ func (o *Server) Table() Table {
 			&Setting{Name: "cold-after", Kind: Duration(&shared.ColdAfter, shortest), Default: "10m", Only: InClusterWithArchive,
 				Usage: "how long after its last use a room leaves Redis, and is only in the archive"},
 		)},
+		{"Files", o.Files.settings()},
 		{"Cluster", []*Setting{
 			{Name: "redis-url", Kind: Parsed(&shared.Redis, "URL", RedisOrNone), Secret: true, Field: "cluster.Config.Redis",
 				Usage: "share rooms with other nodes through this Redis, which also stores them: redis://user:password@host:6379/0, rediss:// with TLS (valkey:// and valkeys:// are the same), redis://host1,host2,host3 for a Redis Cluster (one host is enough with ?cluster=true), redis+sentinel://host1,host2/mymaster through Sentinels, unix:///run/redis.sock"},

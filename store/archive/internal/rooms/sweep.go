@@ -17,7 +17,7 @@ import (
 const secondSweepAfter = 24 * time.Hour
 
 // Sweep deletes a room's orphans, the objects that its head does not reference. It also deletes the objects that were
-// quarantined before an erasure. Any process may call it at any time.
+// quarantined before an erasure, and the files from before it. Any process may call it at any time.
 func (st *Store) Sweep(ctx context.Context, id string) error {
 	// A writer that has uploaded a listed object read the head before this listing. Swapping the head below makes that
 	// writer's commit fail, so no head can come to reference a deleted object.
@@ -44,7 +44,7 @@ func (st *Store) Sweep(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(st.Remove(ctx, unused), st.eraseQuarantined(ctx, id, erased))
+	return errors.Join(st.Remove(ctx, unused), st.eraseQuarantined(ctx, id, erased), st.Files().Erase(ctx, id, erased))
 }
 
 // WarnOrphans logs a failed clean-up. Orphans only take up space, so the caller need not fail.

@@ -1,0 +1,37 @@
+package settings
+
+import "github.com/weftsync/weft/internal/filestore"
+
+// RoomFiles holds the settings for the files of rooms.
+type RoomFiles struct {
+	On                  bool
+	MaxFileBytes        int64
+	MaxRoomBytes        int64
+	MaxUploadsPerMinute int
+}
+
+func (f *RoomFiles) settings() []*Setting {
+	return []*Setting{
+		{Name: "files", Kind: Switch(&f.On), Default: "false",
+			Usage: "let pages and backends store files, such as images, in rooms. They are kept in the data folder or the archive, so a cluster needs archive-url. On by default with dev"},
+		{Name: "max-file-bytes", Kind: storedSize(&f.MaxFileBytes, 1<<10, filestore.MaxSize), Default: "64MiB",
+			Usage: "maximum size of a file; a larger one gets 413"},
+		{Name: "max-room-file-bytes", Kind: storedSize(&f.MaxRoomBytes, 1<<10, 1<<50), Default: "2GiB",
+			Usage: "maximum size of all files of a room, including those that only its history needs; further uploads get 413"},
+		{Name: "max-uploads-per-minute", Kind: Count(&f.MaxUploadsPerMinute, 1), Default: "600",
+			Usage: "uploads per minute and node for each token subject, or without one for each address in a room; further ones get 429"},
+	}
+}
+
+// chooseFiles decides whether files are on. hasPlace is false in a cluster without an archive.
+func (o *Server) chooseFiles(t Table, hasPlace bool) error {
+	files := t.find("files")
+	if o.Dev && !files.IsSet() && hasPlace {
+		o.Files.On = true
+		files.text = "true"
+	}
+	if o.Files.On && !hasPlace {
+		return files.Wrong("needs archive-url in a cluster, because files are not kept in Redis: set it to a bucket or a Postgres database")
+	}
+	return nil
+}

@@ -1,0 +1,103 @@
+// Package filehttp moves a file's bytes over HTTP, in the same way for pages and for backends.
+package filehttp
+
+import (
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/weftsync/weft/internal/filestore"
+)
+
+// stall is how long a transfer may make no progress. It replaces the server's limits on a whole request, which a photo
+// on a slow line would exceed. Not every server supports deadlines, so the errors of setting them are ignored.
+const stall = time.Minute
+
+// Body returns the body of an upload.
+func Body(w http.ResponseWriter, r *http.Request) io.Reader {
+	return body{r.Body, http.NewResponseController(w)}
+}
+
+type body struct {
+	from   io.Reader
+	socket *http.ResponseController
+}
+
+func (b body) Read(p []byte) (int, error) {
+	_ = b.socket.SetReadDeadline(time.Now().Add(stall))
+	_ = b.socket.SetWriteDeadline(time.Now().Add(3 * stall)) // the answer also waits for the storage
+	n, err := b.from.Read(p)
+	if err == io.EOF { // from here on, a deadline would cancel the request
+		_ = b.socket.SetReadDeadline(time.Time{})
+	}
+	return n, err
+}
+
+// Status returns the status of an upload that has succeeded.
+func Status(created bool) int {
+	if created {
+		return http.StatusCreated
+	}
+	return http.StatusOK
+}
+
+// Send answers with a file, under headers with which no browser runs a script in it. It returns an error only if the file
+// cannot be read. The response is then shorter than its Content-Length, which the client sees as a broken connection.
+func Send(w http.ResponseWriter, r *http.Request, info filestore.Info, content io.Reader) error {
+	h := w.Header()
+	h.Set("Content-Type", info.Type)
+	h.Set("Content-Length", strconv.FormatInt(info.Size, 10))
+	h.Set("ETag", `"`+info.SHA256+`"`)
+	h.Set("Cache-Control", "no-store, no-transform") // a cache would outlast a ban, a logout and an erasure
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Content-Security-Policy", "sandbox; default-src 'none'; style-src 'unsafe-inline'; img-src data:")
+	if info.Type == filestore.SVG || !strings.HasPrefix(info.Type, "image/") {
+		h.Set("Content-Disposition", "attachment")
+	}
+	w.WriteHeader(http.StatusOK)
+	if r.Method == http.MethodHead {
+		return nil
+	}
+	to := &response{w: w}
+	if _, err := io.Copy(to, content); !to.gone {
+		return err
+	}
+	return nil
+}
+
+type response struct {
+	w    http.ResponseWriter
+	gone bool
+}
+
+func (r *response) Write(p []byte) (int, error) {
+	_ = http.NewResponseController(r.w).SetWriteDeadline(time.Now().Add(stall))
+	n, err := r.w.Write(p)
+	r.gone = err != nil
+	return n, err
+}
+
+const (
+	// restRead is how much of an unread body net/http drains by itself.
+	restRead = 256 << 10
+	// linger is how long a larger body is drained.
+	linger = 10 * time.Second
+)
+
+// Refuse calls answer and drains the request body. Many clients read the response only after
+// sending everything, and would otherwise see a broken connection.
+func Refuse(w http.ResponseWriter, r *http.Request, answer func(http.ResponseWriter)) {
+	asksFirst := r.Header.Get("Expect") != "" // so the body has not started
+	if asksFirst || r.ContentLength >= 0 && r.ContentLength <= restRead {
+		answer(w)
+		return
+	}
+	socket := http.NewResponseController(w)
+	_ = socket.EnableFullDuplex() // HTTP/2 is always full duplex
+	answer(w)
+	if socket.Flush() == nil && socket.SetReadDeadline(time.Now().Add(linger)) == nil {
+		_, _ = io.Copy(io.Discard, r.Body)
+	}
+}

@@ -1,0 +1,54 @@
+package filehttp
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/room"
+)
+
+// Refusal is how a page is told of an error.
+type Refusal struct {
+	Reason string // for the header Weft-Reason, and as a metric's label
+	Status int
+	Retry  int    // the seconds after which a retry may succeed; 0 if waiting does not help
+	Text   string // a sentence for the user
+}
+
+// refusals has a text where that of the error is only for the operator.
+var refusals = []struct {
+	err error
+	Refusal
+}{
+	{filestore.ErrBadID, Refusal{"bad_request", http.StatusBadRequest, 0, ""}},
+	{room.ErrBanned, Refusal{"banned", http.StatusForbidden, 0, ""}},
+	{filestore.ErrReadOnly, Refusal{"read_only", http.StatusForbidden, 0, ""}},
+	{filestore.ErrNoFile, Refusal{"no_file", http.StatusNotFound, 0, ""}},
+	{filestore.ErrIncomplete, Refusal{"incomplete", http.StatusRequestTimeout, 1, "the upload broke off"}},
+	{context.Canceled, Refusal{"incomplete", http.StatusRequestTimeout, 1, "the request broke off"}},
+	{filestore.ErrDiffers, Refusal{"file_differs", http.StatusConflict, 0, ""}},
+	{room.ErrDeleted, Refusal{"room_deleted", http.StatusGone, 0, ""}},
+	{filestore.ErrTooLarge, Refusal{"file_too_large", http.StatusRequestEntityTooLarge, 0, ""}},
+	{filestore.ErrRoomFull, Refusal{"room_files_full", http.StatusRequestEntityTooLarge, 0, ""}},
+	{filestore.ErrLimited, Refusal{"limited", http.StatusTooManyRequests, 10, ""}},
+	{filestore.ErrDamaged, Refusal{"file_damaged", http.StatusInternalServerError, 0, "the file is damaged"}},
+	{room.ErrClosed, Refusal{"draining", http.StatusServiceUnavailable, 1, "the server is restarting"}},
+	{room.ErrUpgrading, Refusal{"draining", http.StatusServiceUnavailable, 5, "the server is being upgraded"}},
+	{room.ErrNoMemory, Refusal{"overloaded", http.StatusServiceUnavailable, 2, "the server has no memory left for files"}},
+	{room.ErrNoSpace, Refusal{"storage_down", http.StatusServiceUnavailable, 30, "the server has no space left for files"}},
+}
+
+// RefusalFor returns the refusal for an error of package files.
+func RefusalFor(err error) Refusal {
+	for _, row := range refusals {
+		if errors.Is(err, row.err) {
+			if row.Text == "" {
+				row.Text = err.Error()
+			}
+			return row.Refusal
+		}
+	}
+	return Refusal{"storage_down", http.StatusServiceUnavailable, 2, "the room's files cannot be reached now"}
+}

@@ -1,0 +1,77 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/room"
+)
+
+// DefaultOlderThan gives a page that went offline after an upload a week to send the edit that names the file.
+const DefaultOlderThan = 7 * 24 * time.Hour
+
+// PruneOptions are the options of [Service.Prune].
+type PruneOptions struct {
+	// OlderThan spares younger files. Zero means [DefaultOlderThan]. A negative value spares none, not even in a room in use.
+	OlderThan time.Duration
+	// DryRun reports the outcome without changing anything.
+	DryRun bool
+}
+
+// Pruned is the outcome of [Service.Prune].
+type Pruned struct {
+	Removed []Info
+	Kept    int
+	// InUse means that all files were kept because the room has sessions but no history. Only their pages know what an
+	// undo would bring back.
+	InUse bool
+}
+
+// Prune removes the files whose ids occur neither in a room's document nor in its kept history and named versions. It
+// removes none if a part of those cannot be read. It also removes what uploads left that broke off over a day ago.
+func (s *Service) Prune(ctx context.Context, id string, o PruneOptions) (done Pruned, err error) {
+	before := time.Now().Add(-max(0, cmp.Or(o.OlderThan, DefaultOlderThan)))
+	r, err := s.enter(ctx, id, func(standing driver.Standing) error {
+		done.InUse = standing.Sessions > 0 && s.host.Files.History == nil && o.OlderThan >= 0
+		return nil
+	})
+	if err != nil {
+		return Pruned{}, err
+	}
+	if done.InUse {
+		before = time.Time{}
+	}
+	done.Removed, done.Kept, err = r.Prune(ctx, before, s.texts(ctx, id), o.DryRun)
+	if err == nil && !o.DryRun {
+		err = s.host.Files.Erase(ctx, id, r.Erased) // a release without files may have erased the room
+	}
+	return done, err
+}
+
+// texts returns a room's history and then its document, which is read last so that it is as recent as possible.
+func (s *Service) texts(ctx context.Context, id string) filestore.Texts {
+	return func(see func([]byte)) error {
+		if history := s.host.Files.History; history != nil {
+			if err := s.host.Archive(ctx, id); err != nil {
+				return err
+			}
+			if err := history(ctx, id, see); err != nil {
+				return err
+			}
+		}
+		doc, err := s.host.Document(ctx, id, nil)
+		if errors.Is(err, room.ErrNoRoom) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		text, err := doc.WithoutTombstones().MarshalJSON()
+		see(text)
+		return err
+	}
+}

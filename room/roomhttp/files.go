@@ -1,0 +1,220 @@
+package roomhttp
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"net/http"
+	"regexp"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/weftsync/weft/internal/filehttp"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/files"
+)
+
+func (a *api) fileOperations() []operation {
+	const one = "/v1/rooms/{room}/files/{id}"
+	content := types{"application/octet-stream": rawBytes("")}
+	page := []*huma.Param{query("after", "string", "`next` from the previous page."), pageLimit}
+	list := []operation{
+		{
+			method: "GET", path: "/v1/rooms/{room}/files", id: "listFiles", scope: RoomsRead,
+			does:   "Lists a room's files, sorted bytewise by id.",
+			params: page, status: http.StatusOK, gives: asJSON(List[File]{}),
+			do: a.listFiles,
+		},
+		{
+			method: "PUT", path: one, id: "putFile", scope: RoomsEdit,
+			does: "Stores a file in a room, which need not exist yet. The id has up to 128 letters, digits, dots, hyphens and underscores. " +
+				"The same bytes again get 200, and other bytes 409.",
+			takes: content, status: http.StatusCreated, gives: asJSON(File{}),
+			errors:  []int{http.StatusOK, http.StatusNotFound, http.StatusConflict, http.StatusInsufficientStorage},
+			streams: true, keys: nobody, do: a.putFile,
+		},
+		{
+			method: "GET", path: one, id: "getFile", scope: RoomsRead,
+			does:   "Returns a file, with the Content-Type that its bytes show.",
+			status: http.StatusOK, gives: content, errors: []int{http.StatusNotFound, http.StatusInternalServerError},
+			streams: true, do: a.getFile,
+		},
+		{
+			method: "DELETE", path: one, id: "deleteFile", scope: RoomsWrite,
+			does:   "Removes a file for good, even if the document names it.",
+			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
+			do: a.deleteFile,
+		},
+		{
+			method: "POST", path: "/v1/rooms/{room}/prune-files", id: "pruneFiles", scope: RoomsWrite,
+			does: "Removes the files whose ids occur neither in the room's document nor in its kept history.",
+			params: []*huma.Param{
+				query("olderThan", "string", "Spares younger files, whose edits may be on their way. Default 168h; 0s spares none."),
+				query("dryRun", "boolean", "Changes nothing, and says what would be removed."),
+			},
+			status: http.StatusOK, gives: asJSON(PrunedFiles{}),
+			streams: true, keys: nobody, do: a.pruneFiles,
+		},
+	}
+	for i := range list {
+		list[i].errors = append(list[i].errors, http.StatusNotImplemented)
+		if a.config.Files == nil {
+			list[i].do = filesOff
+		}
+	}
+	return append(list, operation{
+		method: "GET", path: "/v1/files", id: "listRoomsWithFiles", scope: RoomsRead,
+		does: "Lists the ids of the rooms that have files, in no useful order. A page may be short before the last. " +
+			"It also answers while files are off, so that a backup does not overlook them.",
+		params: page, status: http.StatusOK, gives: asJSON(List[string]{}),
+		do: a.listRoomsWithFiles,
+	})
+}
+
+func filesOff(*exchange) error {
+	return problem(http.StatusNotImplemented, "files are off: start the server with --files")
+}
+
+// rawBytes describes a body of any bytes.
+type rawBytes string
+
+func (rawBytes) Schema(huma.Registry) *huma.Schema {
+	return &huma.Schema{Type: "string", Format: "binary"}
+}
+
+// File describes a file of a room.
+type File struct {
+	ID      string    `json:"id"`
+	Size    int64     `json:"size" doc:"In bytes."`
+	Type    string    `json:"type" doc:"The media type that its bytes show, or application/octet-stream."`
+	SHA256  string    `json:"sha256" doc:"In hexadecimal. Empty in a list if the file is too damaged to tell."`
+	Created time.Time `json:"created" doc:"When this storage got it."`
+}
+
+// PrunedFiles is the result of removing a room's unused files.
+type PrunedFiles struct {
+	Removed []File `json:"removed" nullable:"false"`
+	Kept    int    `json:"kept"`
+	InUse   bool   `json:"inUse" doc:"All files were kept, because the room has sessions, and no history says what their undo needs."`
+}
+
+func shownFiles(list []files.Info) []File {
+	shown := make([]File, len(list))
+	for i, info := range list {
+		shown[i] = File(info)
+	}
+	return shown
+}
+
+// sendListed sends a page of a list, which is the last if next is empty.
+func sendListed[T any](x *exchange, items []T, next string) error {
+	page := List[T]{Items: items}
+	if next != "" {
+		page.Next = &next
+	}
+	return x.send(http.StatusOK, page)
+}
+
+func (a *api) listFiles(x *exchange) error {
+	limit, err := x.limit()
+	if err != nil {
+		return err
+	}
+	list, next, err := a.files.List(x.r.Context(), x.room, x.text("after"), limit)
+	if err != nil {
+		return err
+	}
+	return sendListed(x, shownFiles(list), next)
+}
+
+var roomsCursor = regexp.MustCompile(`^([0-9a-f]{64}/\d{1,19})?$`)
+
+func (a *api) listRoomsWithFiles(x *exchange) error {
+	const longestPage = 50 // each room takes three requests to the storage
+	limit, err := x.limit()
+	if err != nil {
+		return err
+	}
+	if !roomsCursor.MatchString(x.text("after")) {
+		return problem(http.StatusBadRequest, "set after to the value of next, or leave it out")
+	}
+	allowed := []string{}
+	if a.files == nil {
+		return sendListed(x, allowed, "")
+	}
+	rooms, next, err := a.files.Rooms(x.r.Context(), x.text("after"), min(limit, longestPage))
+	if err != nil {
+		return err
+	}
+	for _, id := range rooms {
+		if x.caller.May(RoomsRead, id) {
+			allowed = append(allowed, id)
+		}
+	}
+	return sendListed(x, allowed, next)
+}
+
+func (a *api) putFile(x *exchange) error {
+	if encoding := x.r.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" || mediaType(x.r) == "multipart/form-data" {
+		return problem(http.StatusUnsupportedMediaType, "the body must be the file's bytes, without a form or a Content-Encoding; with curl, use -T FILE")
+	}
+	info, created, err := a.files.Put(x.r.Context(), x.room, x.r.PathValue("id"), filehttp.Body(x.w, x.r), x.r.ContentLength)
+	if errors.Is(err, files.ErrIncomplete) {
+		return problem(http.StatusBadRequest, "the body is incomplete; send it again")
+	}
+	if err != nil {
+		return err
+	}
+	return x.send(filehttp.Status(created), File(info))
+}
+
+func (a *api) getFile(x *exchange) error {
+	content, info, err := a.files.Open(x.r.Context(), x.room, x.r.PathValue("id"))
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	return filehttp.Send(x.w, x.r, info, content)
+}
+
+func (a *api) deleteFile(x *exchange) error {
+	err := a.files.Delete(x.r.Context(), x.room, x.r.PathValue("id"))
+	if err == nil {
+		x.w.WriteHeader(http.StatusNoContent)
+	}
+	return err
+}
+
+func (a *api) pruneFiles(x *exchange) error {
+	olderThan, err := x.duration("olderThan", files.DefaultOlderThan, 0, math.MaxInt64)
+	if err != nil {
+		return err
+	}
+	dryRun := x.query("dryRun")
+	if len(dryRun) > 1 || len(dryRun) == 1 && dryRun[0] != "true" && dryRun[0] != "false" {
+		return problem(http.StatusBadRequest, "dryRun must be true or false")
+	}
+	if x.r.ContentLength != 0 { // a dry run that is asked for in a body must not become a real one
+		return problem(http.StatusBadRequest, "this operation takes no body; put dryRun and olderThan into the query")
+	}
+	o := files.PruneOptions{OlderThan: cmp.Or(olderThan, -1), DryRun: x.text("dryRun") == "true"}
+	done, err := a.files.Prune(x.r.Context(), x.room, o)
+	if err != nil {
+		return err
+	}
+	return x.send(http.StatusOK, PrunedFiles{shownFiles(done.Removed), done.Kept, done.InUse})
+}
+
+// copyFiles copies the room's files before the copy is created, so that nobody sees the copy without them.
+func (a *api) copyFiles(x *exchange, to string) error {
+	if a.config.Files == nil {
+		return nil
+	}
+	x.timer.Stop()
+	defer x.timer.Reset(timeLimit)
+	if err := a.files.Copy(x.r.Context(), x.room, to); !errors.Is(err, room.ErrExists) { // creating the room reports that
+		return err
+	}
+	return nil
+}
