@@ -472,6 +472,10 @@ bench-cluster: build ## benchmark three nodes that share a Redis (BENCH='--round
 bench-archive: build ## benchmark a cluster with and without an archive (BENCH='--help' for options)
 	cd integration && go run ./bench archive --weft $(abspath $(BIN)) $(BENCH)
 
+.PHONY: bench-files
+bench-files: build ## measure fifty uploads of 10 MB at once, and the edits in other rooms (BENCH='--help' for options)
+	cd integration && go run ./bench files --weft $(abspath $(BIN)) $(BENCH)
+
 .PHONY: bench-history
 bench-history: ## measure the size of history and the time to read it (needs only Go)
 	cd integration && go run ./bench history $(BENCH)

@@ -53,8 +53,8 @@ var layers = []string{
 
 	"internal/ s3test simulator",
 
-	"cmd/weft/ adminpage playground cmd/weft/internal/ api canary load settings transfer",
-	"cmd/weft/internal/ cli doctor",
+	"cmd/weft/ adminpage playground cmd/weft/internal/ api canary load settings",
+	"cmd/weft/internal/ cli doctor transfer",
 	"cmd/weft/internal/ clitest server",
 	"cmd/weft/internal/ commands",
 	"cmd/weft",

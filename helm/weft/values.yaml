@@ -129,6 +129,12 @@ archive:
   # -- The NetworkPolicy's egress rules for the archive; empty for its port, anywhere.
   egress: []
 
+# The files of rooms, such as images.
+files:
+  # -- Let pages and backends store files. They are kept on the volume or in the archive, which `mode: cluster` then needs.
+  # Their limits go into `settings`: `max-file-bytes`, `max-room-file-bytes` and `max-uploads-per-minute`.
+  enabled: false
+
 # Gossip encryption (`mode: cluster`).
 gossip:
   # -- Secret with the gossip keys, one per line: 16, 24 or 32 bytes in base64. The first encrypts, all decrypt. Without

@@ -6,6 +6,7 @@
 //	go run ./bench cluster   # three nodes that share a Redis
 //	go run ./bench archive   # a cluster with and without an archive
 //	go run ./bench history   # the size of history, and the time to read it
+//	go run ./bench files     # fifty large uploads at once, beside edits in other rooms
 //	go run ./bench size      # figures for capacity planning; 3 minutes
 //
 // Each suite lists its options under --help, and its files begin with its name. The other files are
@@ -53,6 +54,7 @@ var suites = map[string]suite{
 	"cluster": {clusterFlags, runCluster},
 	"archive": {archiveFlags, runArchive},
 	"history": {historyFlags, runHistory},
+	"files":   {filesFlags, runFiles},
 	"size":    {sizeFlags, runSize},
 }
 

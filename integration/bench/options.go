@@ -25,6 +25,9 @@ type options struct {
 	// Flags of the boards suite.
 	postgres string
 
+	// Flags of the files suite.
+	archiveURL string
+
 	// Flags of the cluster suite.
 	users, idleRooms int
 

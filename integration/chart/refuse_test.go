@@ -14,6 +14,7 @@ func TestInvalidValuesAreExplained(t *testing.T) {
 		"no authorization":           {"{auth: {existingSecret: ''}}", `kubectl create secret generic weft-auth --namespace rooms --from-literal=jwt-secret="$(openssl rand -base64 32)"`},
 		"no Redis":                   {"{redis: {existingSecret: ''}}", "kubectl create secret generic weft-redis --namespace rooms --from-literal=redis-url='rediss://"},
 		"a password for no Redis":    {"{redis: {embedded: {existingSecret: p}}}", "has no effect without redis.embedded.enabled"},
+		"files in Redis":             {"{files: {enabled: true}}", "a cluster keeps files in its archive"},
 		"two Redises":                {"{redis: {embedded: {enabled: true}}}", "Weft uses only one Redis"},
 		"two authorizers":            {"{auth: {jwksUrl: https://auth.example.com}}", "auth.existingSecret and auth.jwksUrl cannot be set together"},
 		"dev and a secret":           {"{settings: {dev: true}}", "auth.existingSecret and settings.dev cannot be set together"},

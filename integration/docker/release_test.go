@@ -2,8 +2,6 @@ package docker
 
 import (
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -24,24 +22,7 @@ func lastRelease(t *testing.T) build {
 	return buildRelease(t, releases[len(releases)-1], releasedFormat)
 }
 
-// buildRelease builds a release from git history. Without that history the test is skipped, except
-// in CI, where it fails.
 func buildRelease(t *testing.T, release string, format int) build {
 	t.Helper()
-	source, archive := t.TempDir(), filepath.Join(t.TempDir(), "source.tar")
-	if out, err := exec.CommandContext(t.Context(), "git", "-C", "../..", "archive", "--output", archive, release).CombinedOutput(); err != nil {
-		stop := t.Skipf
-		if program.InCI() {
-			stop = t.Fatalf
-		}
-		stop("the upgrade from release %s is not tested, because this checkout lacks its history: use a full clone, or run `git fetch --unshallow --tags` (%v: %s)", release, err, out)
-	}
-	if out, err := exec.CommandContext(t.Context(), "tar", "-xf", archive, "-C", source).CombinedOutput(); err != nil {
-		t.Fatalf("unpack release %s: %v: %s", release, err, out)
-	}
-	path, err := program.BuildFrom(source, t.TempDir())
-	if err != nil {
-		t.Fatalf("release %s: %v", release, err)
-	}
-	return build{path, format}
+	return build{program.Release(t, "../..", release), format}
 }

@@ -44,7 +44,7 @@ type Info struct {
 	Size    int64     `json:"size"`
 	Type    string    `json:"type"`
 	SHA256  string    `json:"sha256"`
-	Created time.Time `json:"created"`
+	Created time.Time `json:"created,omitzero"`
 }
 
 // owner is the content of a reservation. The id is bytes, since it need not be UTF-8.

@@ -18,8 +18,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize"
-
 	"github.com/weftsync/weft/internal/flow"
 )
 
@@ -37,9 +35,20 @@ type Limits struct {
 
 func (l Limits) checkFile(size int64) error {
 	if most := cmp.Or(l.File, MaxSize); size > most {
-		return fmt.Errorf("%w: the limit is %s", ErrTooLarge, humanize.IBytes(uint64(most)))
+		return fmt.Errorf("%w: the limit is %s", ErrTooLarge, inUnits(most))
 	}
 	return nil
+}
+
+// inUnits writes a limit for people. A library for that would become a dependency of every program that imports room.
+func inUnits(bytes int64) string {
+	switch n := float64(bytes); {
+	case n >= 1<<30:
+		return fmt.Sprintf("%.4g GiB", n/(1<<30))
+	case n >= 1<<20:
+		return fmt.Sprintf("%.4g MiB", n/(1<<20))
+	}
+	return fmt.Sprintf("%d bytes", bytes)
 }
 
 // Upload is a file on its way into a room.
@@ -183,7 +192,7 @@ func (r Room) checkTotal(ctx context.Context, l Limits, name string, size int64)
 	}
 	switch {
 	case total > l.Room:
-		return fmt.Errorf("%w: its files are limited to %s in all", ErrRoomFull, humanize.IBytes(uint64(l.Room)))
+		return fmt.Errorf("%w: its files are limited to %s in all", ErrRoomFull, inUnits(l.Room))
 	case len(sizes) > MaxFiles:
 		return fmt.Errorf("%w: it is limited to %d files", ErrRoomFull, MaxFiles)
 	}

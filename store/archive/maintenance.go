@@ -61,7 +61,7 @@ func (a *Archive) Salvage(ctx context.Context, id string) error {
 type Progress struct {
 	Room    string // empty for a problem that belongs to no room
 	Rooms   int    // rooms visited, including rooms with problems
-	Objects int    // objects read or copied, including heads
+	Objects int    // objects read or copied, including heads; a file counts as one
 	Skipped int    // rooms that were already up to date in the target of a copy
 	Bytes   int64  // the stored size of the objects
 	Err     error  // this room's problem
@@ -74,7 +74,7 @@ func forwardProgress(report func(Progress)) func(backup.Progress) {
 	return func(p backup.Progress) { report(Progress(p)) }
 }
 
-// Verify reads every head, snapshot and segment, and checks that each snapshot plus the changes after it is the next
+// Verify reads every head, snapshot, segment and file, and checks that each snapshot plus the changes after it is the next
 // snapshot. It reports damaged objects and rooms that have lost their head, and continues. The error is nil only if it
 // has read everything and found no problem. It writes nothing, and may run beside nodes. It also checks a single
 // node's write-ahead log. report may be nil.

@@ -35,6 +35,7 @@ archive-url: set archive.url, or, if it holds a password, put it in a Secret and
 archive-url-file: set archive.existingSecret and archive.urlKey
 archive-interval: set archive.interval
 cold-after: set archive.coldAfter
+files: set files.enabled
 history-retention: set archive.historyRetention
 api-keys: a secret does not belong in a ConfigMap; put it in a Secret and set api.existingSecret
 api-keys-file: set api.existingSecret and api.key
@@ -86,6 +87,7 @@ webhook: [auth-webhook-headers]
 {{- end }}
 {{- include "weft.checkAuth" . }}
 {{- include "weft.checkArchive" . }}
+{{- include "weft.checkFiles" . }}
 {{- include "weft.checkTwice" . }}
 {{- if include "weft.clustered" . }}
 {{- include "weft.checkRedis" . }}

@@ -172,6 +172,10 @@
   value: {{ . | quote }}
 {{- end }}
 {{- include "weft.claimEnv" . }}
+{{- if include "weft.filesEnabled" . }}
+- name: WEFT_FILES
+  value: "true"
+{{- end }}
 {{- include "weft.archiveEnv" . }}
 {{- $archive := fromYaml (include "weft.archive" .) }}
 {{- with $archive.interval }}

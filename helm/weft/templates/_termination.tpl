@@ -68,6 +68,10 @@ ingress:
 ingress:
   nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
   nginx.ingress.kubernetes.io/proxy-send-timeout: "3600"
+  {{- if include "weft.filesEnabled" . }}
+  nginx.ingress.kubernetes.io/proxy-body-size: "0"
+  nginx.ingress.kubernetes.io/proxy-request-buffering: "off"
+  {{- end }}
   {{- if .Values.loadBalancer.hashOnRoom }}
   nginx.ingress.kubernetes.io/upstream-hash-by: $arg_roomId
   {{- end }}

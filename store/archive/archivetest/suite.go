@@ -35,6 +35,7 @@ func Run(t *testing.T, open func(t *testing.T) archive.Backend) {
 		{"SizeLimit", suite.sizeLimit},
 		{"Cancellation", suite.cancellation},
 		{"Archive", suite.holdsAnArchive},
+		{"Files", suite.holdsFiles},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(suite{t, open(t)}) })
 	}

@@ -1,5 +1,5 @@
 // Package commands has every command of weft except serve: its flags and its output. Those in
-// rooms.go, moderation.go, check.go, history.go, nodes.go and webhooks.go call a running server through remote.go. Those in
+// rooms.go, files.go, moderation.go, check.go, history.go, nodes.go and webhooks.go call a running server through remote.go. Those in
 // transfer.go also work on a server's storage, through location.go. Those in archive.go look after the archive.
 package commands
 
@@ -34,6 +34,12 @@ func All(in *cli.Program) []cli.Command {
 			shown(p.patch(), "weft patch sketch --file change.json"),
 			shown(p.check(), "weft check", "weft check sketch --repair --dry-run"),
 			shown(p.delete(), "weft delete sketch", "weft delete sketch --erase")),
+		task("Manage a room's files",
+			shown(p.filesList(), "weft files list sketch"),
+			shown(p.filesPut(), "weft files put sketch logo-1 logo.png"),
+			shown(p.filesGet(), "weft files get sketch logo-1 logo.png"),
+			shown(p.filesDelete(), "weft files delete sketch logo-1"),
+			shown(p.filesPrune(), "weft files prune --dry-run", "weft files prune sketch --older-than 1d")),
 		task("Moderate a room",
 			shown(p.ban(), "weft ban sketch bob --for 10m --reason 'no spam here'", "weft ban sketch bob --lift"),
 			shown(p.grant(), "weft grant sketch bob --for 10m --permissions readonly", "weft grant sketch ada --for 1h --role teacher", "weft grant sketch ada --lift"),

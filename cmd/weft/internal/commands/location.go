@@ -229,7 +229,7 @@ func (p *place) source(ctx context.Context, stderr io.Writer) (from transfer.Sou
 		return transfer.FromArchive(a), func() error { closeArchive(); return nil }, nil
 	}
 	at, close, err := p.rooms(ctx, false, stderr)
-	return transfer.Source{Exporter: at.Rooms, Revocations: at.Revocations}, close, err
+	return transfer.FromPlace(at), close, err
 }
 
 // isServer reports whether the place is a running server.
@@ -245,6 +245,7 @@ func (p *place) sourceAt(ctx context.Context, e pastState, out io.Writer) (from 
 	}
 	switch {
 	case p.isServer():
+		from.Files = transfer.FilesAt(&p.Client)
 		from.Exporter = exportFunc(func(ctx context.Context, id string) (*room.Snapshot, error) {
 			s, err := p.DocumentAt(ctx, id, e.query())
 			if err == nil {
@@ -266,6 +267,7 @@ func (p *place) sourceAt(ctx context.Context, e pastState, out io.Writer) (from 
 		closeArchive()
 		return from, nil, err
 	}
+	from.Files = transfer.FromArchive(a).Files
 	from.Exporter = exportFunc(func(ctx context.Context, id string) (*room.Snapshot, error) {
 		previewed, err := wal.HomeOf(a).Preview(ctx, tails, id)
 		view, _ := previewed.(*archive.Archive)

@@ -53,7 +53,7 @@ func (p *place) sourceOrRedis(ctx context.Context, stderr io.Writer) (from trans
 	}
 	p.cluster.Storage = driver.AbsentArchive{ArchiveID: id, Why: why}
 	at, close, err := p.joinAlone(ctx, stderr)
-	return transfer.Source{Exporter: at.Rooms, Revocations: at.Revocations}, close, err
+	return transfer.FromPlace(at), close, err
 }
 
 func (p program) archiveReplace() cli.Command {

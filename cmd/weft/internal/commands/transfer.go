@@ -34,7 +34,7 @@ func (p program) export() cli.Command {
 		{Name: "dir", FlagOnly: true, Kind: settings.Text(&dir, "FOLDER"), Usage: "output folder, created if missing, with one file per room in the format of `weft serve --data-dir`. Existing files of exported rooms are replaced"},
 		jsonSwitch(&asJSON, "print the result for each room as JSON"),
 	}, when...)}}, from.groups()...)
-	return cli.Command{Name: "export", Args: "[ROOM…]", Usage: "write rooms, with their bans, to files; if none are named, all rooms, deletions and revocations", Table: table, Run: func(ctx context.Context, sources settings.Sources) (err error) {
+	return cli.Command{Name: "export", Args: "[ROOM…]", Usage: "write rooms, with their files and bans, to a folder; if none are named, all rooms, deletions and revocations", Table: table, Run: func(ctx context.Context, sources settings.Sources) (err error) {
 		ids, problems := table.Read(sources)
 		if err := cmp.Or(cmp.Or(problems...), noneEmpty(when), asOf.check(), from.check()); err != nil {
 			return err
@@ -182,6 +182,9 @@ func (p program) restore() cli.Command {
 		defer func() { err = also(err, close()) }()
 		ctx, repairs := client.WithRepairs(ctx)
 		result, done, err := transfer.Restore(ctx, at.Rooms, args[0], room.Restore{Document: s, DryRun: dryRun})
+		if err == nil && !dryRun {
+			err = restoreFiles(ctx, file, at.Rooms, args[0])
+		}
 		if err == nil && dryRun && result == transfer.Created && at.Preview != nil { // no room has seen the document
 			_, *repairs, err = at.Preview(ctx, s)
 		}
@@ -242,6 +245,7 @@ type tally struct {
 	rooms    []outcome
 	repairs  map[string]rules.List // for JSON, by room, until its result is known
 
+	files       int
 	revocations int
 	revoked     transfer.Result // what was done with the revocations
 	errors      []string        // failures that are not about one of the rooms
@@ -262,8 +266,14 @@ func (p program) newTally(asJSON, dryRun bool) *tally {
 func (t *tally) job() *transfer.Job {
 	return &transfer.Job{
 		Each: t.each, Repaired: t.repaired, Trouble: t.trouble, Hopeless: hopeless,
+		Files:       t.addFiles,
 		Revocations: func(n int, result transfer.Result) { t.revocations, t.revoked = t.revocations+n, result },
 	}
+}
+
+func (t *tally) addFiles(n int) {
+	t.files += n
+	t.progress.say("%s; files: %d copied", t.sum(), t.files)
 }
 
 func (t *tally) trouble(err error) {
@@ -320,9 +330,10 @@ func (t *tally) end(err error) error {
 		e.SetIndent("", "  ")
 		if wrong := e.Encode(struct {
 			Rooms       []outcome `json:"rooms"`
+			Files       int       `json:"files,omitempty"`
 			Revocations int       `json:"revocations,omitempty"`
 			Errors      []string  `json:"errors,omitempty"`
-		}{t.rooms, t.revocations, t.errors}); wrong != nil {
+		}{t.rooms, t.files, t.revocations, t.errors}); wrong != nil {
 			return wrong
 		}
 	} else {
@@ -330,6 +341,9 @@ func (t *tally) end(err error) error {
 			fmt.Fprintf(t.p.Stdout, "%-10s%s\n", r.Result, printable(r.Room))
 		}
 		sum := t.sum()
+		if t.files > 0 {
+			sum += fmt.Sprintf("; files: %d copied", t.files)
+		}
 		if t.revocations > 0 {
 			sum += fmt.Sprintf("; revocations: %d %s", t.revocations, t.revoked)
 		}

@@ -79,6 +79,7 @@ func (s *server) copyFolder(ctx context.Context, to room.Storage, memos revoke.M
 			}
 		},
 		Revocations: func(int, transfer.Result) {},
+		Files:       func(int) {},
 		Trouble:     func(err error) { failed = cmp.Or(failed, err) },
 		Hopeless:    func(error) bool { return false },
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
@@ -17,7 +18,7 @@ import (
 // FromArchive returns a source of all that an archive holds, with the changes in its write-ahead log. It writes nothing.
 func FromArchive(a *archive.Archive) Source {
 	from := archived{a, new(archiveLog)}
-	return Source{from, revoke.New(from)}
+	return Source{from, revoke.New(from), storedFiles(filestore.Of(a), erasureIn(from.Export))}
 }
 
 // archived adapts an archive to [room.Exporter] and [revoke.Memos].

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
 )
@@ -18,6 +20,40 @@ import (
 // It loads no room through to, which keeps a server that is started on the folder from taking the
 // files for the rooms' latest state.
 func (j *Job) Export(ctx context.Context, from Source, ids []string, to *store.File) error {
+	folder := &exportFolder{File: to}
+	if err := j.exportRooms(ctx, from, ids, folder); err != nil || j.incomplete { // files are in the archive that cannot be read
+		return err
+	}
+	return j.copyFiles(ctx, from.Files.only(ids), storedFiles(filestore.Of(to), folder.lastErasure), ImportOptions{})
+}
+
+// exportFolder is the folder that an export writes.
+type exportFolder struct {
+	*store.File
+	erased sync.Map // the timestamp of each saved room's latest erasure, by its id
+}
+
+// Save also removes the files that an earlier export wrote for a room that has been deleted or erased since.
+func (f *exportFolder) Save(ctx context.Context, id string, s *room.Snapshot) error {
+	if err := f.File.Save(ctx, id, s); err != nil {
+		return err
+	}
+	f.erased.Store(id, s.Erased())
+	files := filestore.Of(f.File)
+	if err := files.Erase(ctx, id, s.Erased()); err != nil || !s.Deleted() {
+		return err
+	}
+	return files.Room(id, s.Erased()).Clear(ctx)
+}
+
+func (f *exportFolder) lastErasure(_ context.Context, id string) (int64, error) {
+	if erased, saved := f.erased.Load(id); saved {
+		return erased.(int64), nil
+	}
+	return 0, nil
+}
+
+func (j *Job) exportRooms(ctx context.Context, from Source, ids []string, to *exportFolder) error {
 	list := &fallback{Exporter: from.Exporter}
 	defer func() {
 		if list.unread.Load() { // on a line of its own, because long ones are cut
@@ -82,7 +118,7 @@ func (f *fallback) ExportIDs(ctx context.Context, o room.ListOptions) (ids []str
 	return ids, more, nil
 }
 
-func export(ctx context.Context, from Source, id string, to *store.File) (Result, error) {
+func export(ctx context.Context, from Source, id string, to *exportFolder) (Result, error) {
 	s, err := from.Export(ctx, id)
 	if s == nil {
 		return "", err
@@ -127,7 +163,7 @@ func (j *Job) Leftovers(ctx context.Context, dir string) error {
 		return err
 	}
 	for _, id := range folder.Rooms() {
-		if j.reported[id] {
+		if j.reported[id] != "" {
 			continue
 		}
 		if s, err := folder.Load(ctx, id); err != nil || s != nil && s.Len() > 0 {

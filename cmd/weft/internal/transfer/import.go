@@ -54,7 +54,7 @@ type ImportOptions struct {
 func (j *Job) Import(ctx context.Context, from Source, to Destination, o ImportOptions) error {
 	j.unlisted(ctx, from)
 	j.revocations(Created, func() (int, error) { return importRevocations(ctx, from.Revocations, to.Revocations, o) })
-	return j.run(ctx, allIDs(ctx, from), func(ctx context.Context, id string) (Result, error) {
+	err := j.run(ctx, allIDs(ctx, from), func(ctx context.Context, id string) (Result, error) {
 		s, err := from.Export(ctx, id)
 		if err != nil {
 			return "", err
@@ -75,6 +75,10 @@ func (j *Job) Import(ctx context.Context, from Source, to Destination, o ImportO
 		}
 		return result, err
 	})
+	if err != nil {
+		return err
+	}
+	return j.copyFiles(ctx, from.Files, FilesAt(to.Rooms), o)
 }
 
 // arrival is the import of one room.

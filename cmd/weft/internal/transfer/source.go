@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
 )
@@ -17,7 +18,11 @@ type Source struct {
 	// can read only part of a room.
 	room.Exporter
 	Revocations Revocations
+	Files       *Files // nil if the source keeps none
 }
+
+// FromPlace returns a source of all that a destination holds.
+func FromPlace(at Destination) Source { return Source{at.Rooms, at.Revocations, FilesAt(at.Rooms)} }
 
 // pageSize is how many rooms are listed at a time.
 const pageSize = 1000
@@ -58,13 +63,13 @@ func these(ids []string) iter.Seq2[string, error] {
 // FromFolder returns a source of all that a folder holds.
 func FromFolder(f *store.Folder) Source {
 	all := folder{f, f.Rooms()}
-	return Source{all, revoke.New(all)}
+	return Source{all, revoke.New(all), storedFiles(filestore.Of(f), erasureIn(f.LoadStored))}
 }
 
 // FromFile returns a source of the room in a view from [store.OpenRoomFile], and of nothing else in
 // the folder around it.
 func FromFile(f *store.Folder) Source {
-	return Source{struct{ room.Exporter }{folder{f, f.Rooms()}}, revoke.New(nil)}
+	return Source{struct{ room.Exporter }{folder{f, f.Rooms()}}, revoke.New(nil), FromFolder(f).Files.only(f.Rooms())}
 }
 
 // folder adapts a folder to [room.Exporter] and [revoke.Memos].

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
 )
 
@@ -18,7 +19,7 @@ var ErrDiverged = errors.New("the folder and the archive each have changes that 
 // state that the source's does not continue: such a room fails with [ErrDiverged].
 func (j *Job) TakeOver(ctx context.Context, from Source, to room.Storage, revocations Revocations) error {
 	j.revocations(Created, func() (int, error) { return importRevocations(ctx, from.Revocations, revocations, ImportOptions{}) })
-	return j.run(ctx, allIDs(ctx, from), func(ctx context.Context, id string) (Result, error) {
+	err := j.run(ctx, allIDs(ctx, from), func(ctx context.Context, id string) (Result, error) {
 		file, err := from.Export(ctx, id)
 		if err != nil {
 			return "", err
@@ -29,6 +30,8 @@ func (j *Job) TakeOver(ctx context.Context, from Source, to room.Storage, revoca
 			return "", err
 		case held == nil:
 			return Created, to.Save(ctx, id, file)
+		case follows(held, file) && held.Erased() > file.Erased(): // its files must not come back
+			return Skipped, nil
 		case follows(held, file):
 			return Unchanged, nil
 		case follows(file, held):
@@ -43,6 +46,10 @@ func (j *Job) TakeOver(ctx context.Context, from Source, to room.Storage, revoca
 		}
 		return Unchanged, nil
 	})
+	if err != nil {
+		return err
+	}
+	return j.copyFiles(ctx, from.Files, storedFiles(filestore.Of(to), erasureIn(to.Load)), ImportOptions{})
 }
 
 // withMeasuresOf adds to s the bans and grants of other that are in effect. It returns s itself if it lacks none.

@@ -36,14 +36,16 @@ type Job struct {
 	Repaired func(id string, repairs rules.List)
 	// Revocations is called with the number of revocations that were copied.
 	Revocations func(n int, result Result)
+	// Files is called with the number of files that were copied for a room, one call at a time.
+	Files func(n int)
 	// Trouble is called for each failure that is not about one of the source's rooms.
 	Trouble func(err error)
 	// Hopeless reports whether an error makes it pointless to try other rooms.
 	Hopeless func(error) bool
 
 	reportMu   sync.Mutex
-	reported   map[string]bool // the rooms of the last run for which Each was called
-	incomplete bool            // an export could not list all rooms
+	reported   map[string]Result // the rooms of the last run for which Each was called
+	incomplete bool              // an export could not list all rooms
 }
 
 // unlisted reports what a source holds besides its rooms.
@@ -77,7 +79,7 @@ const atOnce = 4
 // run calls do for every room. A failed room does not stop the others, and one with no result is not
 // reported. An error explains why some rooms were not attempted.
 func (j *Job) run(ctx context.Context, ids iter.Seq2[string, error], do func(ctx context.Context, id string) (Result, error)) error {
-	j.reported = map[string]bool{}
+	j.reported = map[string]Result{}
 	g, working := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)
 	for id, err := range ids {
@@ -98,7 +100,7 @@ func (j *Job) run(ctx context.Context, ids iter.Seq2[string, error], do func(ctx
 			}
 			j.reportMu.Lock()
 			defer j.reportMu.Unlock()
-			j.reported[id] = true
+			j.reported[id] = result
 			j.Each(id, result, err)
 			return nil
 		})

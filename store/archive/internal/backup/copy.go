@@ -51,6 +51,7 @@ func Copy(ctx context.Context, st, target *rooms.Store, log Log, o Options, repo
 	}
 	c.problem(c.trackFailure(c.copyMetadata(ctx)))
 	c.problem(c.trackFailure(c.copyNotes(ctx)))
+	c.problem(c.trackFailure(c.copyFiles(ctx)))
 	if err := st.CheckPresent(ctx); err != nil || c.failed.Load() {
 		return cmp.Or(c.err(), err)
 	}

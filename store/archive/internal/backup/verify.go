@@ -49,6 +49,9 @@ func Verify(ctx context.Context, st *rooms.Store, log Log, report func(Progress)
 		err = st.EachHeadless(ctx, headless, func(_ string, damage error) { w.problem(damage) })
 	}
 	if err == nil {
+		err = w.verifyFiles(ctx, st)
+	}
+	if err == nil {
 		err = st.CheckPresent(ctx)
 	}
 	if err != nil {
