@@ -2,10 +2,12 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"errors"
 	"flag"
 	"fmt"
+	"net"
 	"net/http"
 	"time"
 
@@ -20,8 +22,8 @@ const (
 
 func filesFlags(flags *flag.FlagSet, o *options) func() error {
 	flags.StringVar(&o.weft, "weft", "../bin/weft", "the weft program")
-	flags.IntVar(&o.rounds, "rounds", 5, "how often the uploads are measured")
-	flags.DurationVar(&o.duration, "duration", 5*time.Second, "how long edits are measured before the uploads, and again after them")
+	flags.IntVar(&o.rounds, "rounds", 3, "how often the uploads are measured")
+	flags.DurationVar(&o.duration, "duration", 15*time.Second, "how long edits are measured before the uploads, and again after them")
 	flags.StringVar(&o.archiveURL, "archive-url", "", "an archive to use instead of a data folder; each round leaves 500 MB in it")
 	return func() error {
 		return errors.Join(inRange("rounds", o.rounds, 1, 100), inRange("duration", o.duration, time.Second, time.Hour))
@@ -91,12 +93,21 @@ func measureUploads(t *trial) (r uploadsRun) {
 	return r
 }
 
+// uploader has small send buffers. Real senders fill theirs on their own machines, not with the server's processors.
+var uploader = &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return conn, conn.(*net.TCPConn).SetWriteBuffer(128 << 10)
+}}}
+
 func upload(t *trial, node *local.Node, room string, content []byte) {
 	url := fmt.Sprintf("http://%s/?roomId=%s&clientId=c&file=%s", node.Addr, room, rand.Text())
 	request, err := http.NewRequestWithContext(t.ctx, http.MethodPut, url, bytes.NewReader(content))
 	t.check(err)
 	request.Header.Set("Authorization", "Bearer "+token(room))
-	response, err := http.DefaultClient.Do(request)
+	response, err := uploader.Do(request)
 	t.check(err)
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusCreated {

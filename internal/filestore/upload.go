@@ -59,6 +59,8 @@ type Upload struct {
 	// SHA256, if set, is what the bytes must hash to.
 	SHA256 string
 	Limits Limits
+	// Pace, if set, waits until a piece of this size may be handled.
+	Pace func(ctx context.Context, bytes int) error
 	// Confirm, if set, is called when all bytes are stored. An error discards them.
 	Confirm func(context.Context) error
 }
@@ -224,6 +226,9 @@ func (u Upload) read(ctx context.Context, store func(piece []byte) error) (Info,
 		piece, err := fill(buffer, u.Body)
 		if errors.Is(err, ErrDamaged) { // the body is another file
 			return Info{}, err
+		}
+		if err == nil && u.Pace != nil {
+			err = u.Pace(ctx, len(piece))
 		}
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return Info{}, fmt.Errorf("%w: %w", ErrIncomplete, err)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/filestore"
@@ -57,6 +58,9 @@ type Config struct {
 	MaxRoomBytes int64
 	// MaxUploadsPerMinute limits the uploads of each user's pages to this service. Default 600.
 	MaxUploadsPerMinute int
+	// UploadBytesPerSecond is the speed that all uploads share, so that they leave the processors and the disk to the
+	// rooms. Uploads take turns, and none is refused for it. Default 16 MiB.
+	UploadBytesPerSecond int
 	// Budget is the process's memory. Each transfer counts 512 KiB, and none begins while memory is short. Nil means no limit.
 	Budget *budget.Budget
 	// Registerer gets the metrics, weft_file_…; nil means none.
@@ -70,6 +74,7 @@ type Service struct {
 	host    driver.Host
 	limits  filestore.Limits
 	uploads uploadCounts
+	speed   *rate.Limiter
 	metrics metrics
 }
 
@@ -86,11 +91,14 @@ func New(c Config) (*Service, error) {
 		return nil, wrong("MaxFileBytes", "is negative or above 16 GiB")
 	case c.MaxRoomBytes < 0:
 		return nil, wrong("MaxRoomBytes", "is negative")
+	case c.UploadBytesPerSecond < 0:
+		return nil, wrong("UploadBytesPerSecond", "is negative")
 	case c.MaxUploadsPerMinute < 0:
 		return nil, wrong("MaxUploadsPerMinute", "is negative")
 	}
 	s := &Service{config: c, host: host}
 	s.limits = filestore.Limits{File: cmp.Or(c.MaxFileBytes, 64<<20), Room: cmp.Or(c.MaxRoomBytes, 2<<30)}
+	s.speed = rate.NewLimiter(rate.Limit(cmp.Or(c.UploadBytesPerSecond, 16<<20)), filestore.PieceSize)
 	s.uploads.most = cmp.Or(c.MaxUploadsPerMinute, 600)
 	if err := s.metrics.register(c.Registerer); err != nil {
 		return nil, fmt.Errorf("files: %w", err)
@@ -136,12 +144,16 @@ func (s *Service) put(ctx context.Context, id string, u filestore.Upload, may pe
 	if !s.hasSpace(min(u.Size, s.limits.File)) {
 		return Info{}, false, room.ErrNoSpace
 	}
+	if err := s.pace(ctx, filestore.PieceSize); err != nil { // uploads that arrive together begin one after the other
+		return Info{}, false, err
+	}
 	end, err := s.begin(upload)
 	if err != nil {
 		return Info{}, false, err
 	}
 	defer end()
 	u.Limits = s.limits
+	u.Pace = s.pace
 	u.Confirm = func(ctx context.Context) error { return s.confirm(ctx, r, may) }
 	info, created, err = r.Put(ctx, u)
 	if err == nil { // an erasure may have come between the confirmation and the record
@@ -160,6 +172,11 @@ func (s *Service) confirm(ctx context.Context, r filestore.Room, may permit) err
 		return cmp.Or(s.host.Files.Erase(ctx, r.ID, now.Erased), room.ErrDeleted)
 	}
 	return err
+}
+
+// pace waits for an upload's turn. Most of the cost of a small piece is in making it durable, so it counts as larger.
+func (s *Service) pace(ctx context.Context, bytes int) error {
+	return s.speed.WaitN(ctx, max(bytes, filestore.PieceSize/2))
 }
 
 func (s *Service) hasSpace(bytes int64) bool {

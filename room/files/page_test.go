@@ -83,3 +83,15 @@ func TestTheRateOfUploads(t *testing.T) {
 		is(t, upload(t, ada), nil)
 	})
 }
+
+func TestUploadsShareASpeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := serve(t, room.Config{Storage: new(store.Memory)}, files.Config{UploadBytesPerSecond: piece})
+		large := make(chan error)
+		go func() { large <- s.put("large", make([]byte, 10*piece)) }()
+		synctest.Wait()
+		s.add("small")
+		s.has("small")
+		is(t, <-large, nil)
+	})
+}

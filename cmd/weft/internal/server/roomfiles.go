@@ -16,7 +16,7 @@ func (s *server) openFiles(host room.Host) error {
 	}
 	service, err := files.New(files.Config{
 		Host: host, MaxFileBytes: o.MaxFileBytes, MaxRoomBytes: o.MaxRoomBytes, MaxUploadsPerMinute: o.MaxUploadsPerMinute,
-		Budget: s.settings.Rooms.Budget, Registerer: s.metrics,
+		UploadBytesPerSecond: o.UploadBytesPerSecond, Budget: s.settings.Rooms.Budget, Registerer: s.metrics,
 	})
 	s.port.files.Store(service)
 	return err

@@ -4,10 +4,11 @@ import "github.com/weftsync/weft/internal/filestore"
 
 // RoomFiles holds the settings for the files of rooms.
 type RoomFiles struct {
-	On                  bool
-	MaxFileBytes        int64
-	MaxRoomBytes        int64
-	MaxUploadsPerMinute int
+	On                   bool
+	MaxFileBytes         int64
+	MaxRoomBytes         int64
+	MaxUploadsPerMinute  int
+	UploadBytesPerSecond int
 }
 
 func (f *RoomFiles) settings() []*Setting {
@@ -20,6 +21,8 @@ func (f *RoomFiles) settings() []*Setting {
 			Usage: "maximum size of all files of a room, including those that only its history needs; further uploads get 413"},
 		{Name: "max-uploads-per-minute", Kind: Count(&f.MaxUploadsPerMinute, 1), Default: "600",
 			Usage: "uploads per minute and node for each token subject, or without one for each address in a room; further ones get 429"},
+		{Name: "upload-bytes-per-second", Kind: Size(&f.UploadBytesPerSecond, 1<<20), Default: "16MiB",
+			Usage: "the speed that all uploads to a node share, so that they do not delay edits"},
 	}
 }
 
