@@ -19,7 +19,7 @@ const filesName = ".weft.files"
 
 type (
 	withFiles     = filestore.Holder
-	filesInMemory = filestore.InMemory
+	filesInMemory = filestore.InMemory //nolint:unused // filestore.Of finds it
 )
 
 // fileObjects keeps the objects of files as a folder archive would. Its folder is created by the first upload.

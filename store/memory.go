@@ -18,7 +18,7 @@ import (
 // It stores the snapshots themselves. They are immutable and share memory with the live room, so a
 // save costs one map entry regardless of the room's size.
 type Memory struct {
-	filesInMemory
+	filesInMemory //nolint:unused // filestore.Of finds it
 
 	mu    sync.Mutex
 	rooms map[string]*room.Snapshot

@@ -14,6 +14,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -59,7 +60,7 @@ type Config struct {
 	// MaxUploadsPerMinute limits the uploads of each user's pages to this service. Default 600.
 	MaxUploadsPerMinute int
 	// UploadBytesPerSecond is the speed that all uploads share, so that they leave the processors and the disk to the
-	// rooms. Uploads take turns, and none is refused for it. Default 16 MiB.
+	// rooms. Uploads take turns. Default 16 MiB.
 	UploadBytesPerSecond int
 	// Budget is the process's memory. Each transfer counts 512 KiB, and none begins while memory is short. Nil means no limit.
 	Budget *budget.Budget
@@ -75,6 +76,7 @@ type Service struct {
 	limits  filestore.Limits
 	uploads uploadCounts
 	speed   *rate.Limiter
+	waiting atomic.Int64 // the uploads that wait for their turn
 	metrics metrics
 }
 
@@ -144,6 +146,9 @@ func (s *Service) put(ctx context.Context, id string, u filestore.Upload, may pe
 	if !s.hasSpace(min(u.Size, s.limits.File)) {
 		return Info{}, false, room.ErrNoSpace
 	}
+	if s.crowded() {
+		return Info{}, false, room.ErrNoMemory
+	}
 	if err := s.pace(ctx, filestore.PieceSize); err != nil { // uploads that arrive together begin one after the other
 		return Info{}, false, err
 	}
@@ -176,7 +181,16 @@ func (s *Service) confirm(ctx context.Context, r filestore.Room, may permit) err
 
 // pace waits for an upload's turn. Most of the cost of a small piece is in making it durable, so it counts as larger.
 func (s *Service) pace(ctx context.Context, bytes int) error {
+	s.waiting.Add(1)
+	defer s.waiting.Add(-1)
 	return s.speed.WaitN(ctx, max(bytes, filestore.PieceSize/2))
+}
+
+// crowded reports whether the waiting uploads have an eighth of the memory. More of them would also take the requests
+// that the port has for new sockets. An upload that waits for its sender does not count.
+func (s *Service) crowded() bool {
+	limit := s.config.Budget.Limit()
+	return limit > 0 && s.waiting.Load()*filestore.PieceSize >= limit/8
 }
 
 func (s *Service) hasSpace(bytes int64) bool {

@@ -2,6 +2,7 @@ package files_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -50,6 +51,7 @@ func (s *site) start(rooms room.Config, c files.Config) {
 	s.rooms = room.NewManager(rooms)
 	s.t.Cleanup(func() { is(s.t, s.rooms.CloseAll(context.Background(), protocol.CloseNormal), nil) })
 	c.Host = s.rooms
+	c.UploadBytesPerSecond = cmp.Or(c.UploadBytesPerSecond, 1<<30)
 	var err error
 	s.Service, err = files.New(c)
 	is(s.t, err, nil)

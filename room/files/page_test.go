@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/rulesfile"
 	"github.com/weftsync/weft/store"
@@ -93,5 +94,17 @@ func TestUploadsShareASpeed(t *testing.T) {
 		s.add("small")
 		s.has("small")
 		is(t, <-large, nil)
+	})
+}
+
+func TestTheWaitingUploadsAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := serve(t, room.Config{Storage: new(store.Memory)}, files.Config{Budget: budget.New(8 * piece)})
+		first := make(chan error)
+		go func() { first <- s.put("first", make([]byte, piece)) }()
+		synctest.Wait()
+		is(t, s.put("second", nil), room.ErrNoMemory)
+		is(t, <-first, nil)
+		s.add("second")
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -64,7 +65,7 @@ func (s suite) holdsFiles() {
 	for _, b := range []archive.Backend{live.Backend, backup.Backend} {
 		keys, err := b.List(ctx, "files/", "", 100)
 		s.must(err)
-		if left := append(keys, s.objectsWith(b, mark)...); len(left) > 0 {
+		if left := slices.Concat(keys, s.objectsWith(b, mark)); len(left) > 0 {
 			s.Errorf("after the erasure, the %T still has %q", b, left)
 		}
 	}

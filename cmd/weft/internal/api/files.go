@@ -47,7 +47,7 @@ func (f Files) All(ctx context.Context) ([]filestore.Info, error) {
 
 // Open downloads a file. The result lacks the time of its creation.
 func (f Files) Open(ctx context.Context, id string) (io.ReadCloser, filestore.Info, error) {
-	response, err := f.client.Do(ctx, Request{Method: http.MethodGet, Path: Path("rooms", f.room, "files", id), Again: true}) //nolint:bodyclose // the caller does
+	response, err := f.client.Do(ctx, Request{Method: http.MethodGet, Path: Path("rooms", f.room, "files", id), Again: true})
 	if err != nil {
 		return nil, filestore.Info{}, meaning(err, map[int]error{http.StatusNotFound: filestore.ErrNoFile})
 	}
