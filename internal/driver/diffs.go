@@ -40,8 +40,8 @@ type Link[W any] interface {
 	Together(a, b W) bool
 }
 
-// RequestTimeLimit is how long the API waits for a room's answer. A room's owner does not learn when a request on
-// another node ends, so it abandons a search after this time.
+// RequestTimeLimit is how long the API waits for a room's answer. A room's owner abandons a search after this time,
+// in case the node that asked has died or is too old to withdraw its question.
 const RequestTimeLimit = 30 * time.Second
 
 type pendingDiff[W comparable] struct {

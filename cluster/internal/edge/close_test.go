@@ -1,8 +1,10 @@
 package edge
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"sync/atomic"
 	"testing"
 
@@ -100,4 +102,19 @@ func TestSomeSocketsClose(t *testing.T) {
 		want = got
 	}
 	e.CloseSome(5)
+}
+
+func TestReadIsWithdrawnWhenItsCallerHangsUp(t *testing.T) {
+	for reads, items := range map[bool]int{true: 2, false: 1} {
+		e, _ := offline(t, nil)
+		ctx, hangUp := context.WithCancel(t.Context())
+		hangUp()
+		if _, err := e.roundTrip(ctx, replog.Item{Kind: replog.ItemRequest, Room: "r"}, reads); !errors.Is(err, context.Canceled) {
+			t.Fatal(err)
+		}
+		sent := e.partitions[replog.PartitionOf("r")].sender.Waiting
+		if len(sent) != items || reads && !reflect.DeepEqual(sent[1], replog.Withdrawal(&sent[0])) {
+			t.Errorf("reads is %v, and the edge sends %+v", reads, sent)
+		}
+	}
 }

@@ -19,7 +19,7 @@ func (e *Edge) Ask(ctx context.Context, it replog.Item) (*replog.Reply, error) {
 const urgentBytes = 4 << 20
 
 // Question is like Ask but does not mark the item urgent. A question that reads a document fails
-// when the owner changes, because a later owner will not resend the document.
+// when the owner changes, because a later owner will not resend the document. It is withdrawn when ctx ends.
 func (e *Edge) Question(ctx context.Context, it replog.Item, reads bool) (*replog.Reply, error) {
 	if needsAdmission(&it) {
 		if err := e.affordLoad(ctx, it.Room, it.Urgent); err != nil {
@@ -71,6 +71,9 @@ func (e *Edge) roundTrip(ctx context.Context, it replog.Item, reads bool) (*repl
 		}
 		return r, nil
 	case <-ctx.Done():
+		if reads {
+			e.Send(n, replog.Withdrawal(&it))
+		}
 		return nil, ctx.Err()
 	case <-e.env.Ctx.Done():
 		return nil, ErrNoAnswer

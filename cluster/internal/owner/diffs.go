@@ -40,6 +40,11 @@ func (d *wantedDiffs) want(o *replog.Output) {
 	}
 }
 
+// withdraw drops the document of a question, given the reply to its [replog.Withdrawal].
+func (d *wantedDiffs) withdraw(o *replog.Output) {
+	d.builder.Cancel(o.Room, waiter{o.Edge, replog.DocumentFor(o.Reply.Ask)})
+}
+
 // dropAbandoned drops the pending diffs whose sessions have all left.
 func (d *wantedDiffs) dropAbandoned() { d.builder.CancelFunc(d.hasLeft) }
 

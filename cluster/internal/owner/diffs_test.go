@@ -10,6 +10,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
@@ -78,6 +79,62 @@ func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	p.out.diffs.want(&replog.Output{Edge: "e", Room: "r", To: replog.DocumentFor(1), Diff: whole})
 	leave("b")
 	pending("after a request, which has no session", 1)
+}
+
+func TestWithdrawnSearchIsDropped(t *testing.T) {
+	for _, loading := range []bool{false, true} {
+		o := offline(t)
+		outbox, _ := delivery.New(o.env, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
+		o.config.Outbox, o.config.Diffs = outbox, outbox
+		giveLease(t, o)
+		o.env.CPU = &flow.CPU{Admit: func(flow.Running) bool { return false }} // no search can finish
+		p := newPartition(o, 0, claimed{})
+		t.Cleanup(p.tasks.Wait)
+		t.Cleanup(p.cancel)
+		stored, err := room.ParseSnapshot([]byte(`{"timestamp":1,"state":{"e/c":{"_exists":true}},"timestamps":{"e/c":{"_exists":1}}}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		arrive := func() {
+			p.replica.Arrived("r", p.replica.NewRoom("r", &replog.RoomCheckpoint{Snapshot: stored}), nil)
+			outputs, _ := p.replica.Proceed("r")
+			p.out.Add(outputs)
+			p.out.emit()
+		}
+		send := func(edge string, it replog.Item) {
+			b := &replog.Batch{Edge: edge, Number: p.replica.Edges[edge].Number + 1, Items: []replog.Item{it}}
+			id := replog.ID{MS: p.replica.Position.MS + 1}
+			p.process([]logEntry{{ID: id, Before: p.log.last, Data: replog.EncodeBatch(b, format.Newest)}})
+		}
+		read := request.Request{Kind: request.AskRead, Text: []byte("{}")}
+		search := replog.Item{Kind: replog.ItemRequest, Room: "r", Ask: 7, Text: read.Encode()}
+
+		send("a", replog.Withdrawal(&search))
+		if len(p.replica.Fetch([]string{"r"})) != 1 {
+			t.Fatal("a withdrawal has loaded its room")
+		}
+		if !loading {
+			arrive()
+		}
+		send("a", search)
+		send("b", search) // each edge numbers its own questions
+		send("a", replog.Withdrawal(&search))
+		if loading {
+			arrive()
+		}
+		if n := p.out.diffs.builder.Len(); n != 1 {
+			t.Fatalf("loading is %v: %d searches are pending, want that of the other edge", loading, n)
+		}
+		// A long message makes the room wait for the CPU, which the search may hold.
+		send("a", replog.Item{Kind: replog.ItemMessage, Room: "r", Session: "s", Text: make([]byte, 100<<10)})
+		if p.replica.Awaited["r"] == nil {
+			t.Fatal("the room does not wait")
+		}
+		send("b", replog.Withdrawal(&search))
+		if n := p.out.diffs.builder.Len(); n != 0 {
+			t.Errorf("loading is %v: %d searches are pending after both were withdrawn", loading, n)
+		}
+	}
 }
 
 // watchedDiffs reports each build just before it starts, and sends nothing.

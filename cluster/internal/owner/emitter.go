@@ -35,6 +35,7 @@ func (e *emitter) emit() {
 		return
 	}
 	var diffs []replog.Output
+	var withdrawn []replog.Output
 	for _, b := range bundles {
 		if b.OnlyReceipts() && e.replica.Edges[b.Edge].Gone != 0 {
 			continue
@@ -46,12 +47,18 @@ func (e *emitter) emit() {
 				diffs = append(diffs, *o)
 				o.Diff, o.Hold = nil, true
 			}
+			if o.Reply != nil && o.Reply.Withdrawn {
+				withdrawn = append(withdrawn, *o)
+			}
 			e.env.RecordApplied(o)
 		}
 		e.send(b, e.tenure)
 	}
 	for n := range diffs {
 		e.diffs.want(&diffs[n])
+	}
+	for n := range withdrawn {
+		e.diffs.withdraw(&withdrawn[n])
 	}
 }
 

@@ -120,16 +120,21 @@ func (f *Replica) proceed(name string, n int) (out []Output) {
 	for range n {
 		x := r.items[0]
 		out = append(out, f.tryItem(x.at, x.batch, x.item, name)...)
-		f.next(r)
+		out = append(out, f.next(r)...)
 	}
 	return out
 }
 
-// next drops a room's first waiting item.
-func (f *Replica) next(r *awaitedRoom) {
-	f.Waiting -= r.items[0].size
-	r.items[0].item.Text = nil
+// next drops a room's first waiting item. It returns the reply to the item's [Withdrawal], if there was one.
+func (f *Replica) next(r *awaitedRoom) []Output {
+	x := r.items[0]
+	f.Waiting -= x.size
+	x.item.Text = nil
 	r.items = r.items[1:]
+	if x.item.withdrawn {
+		return withdrawnReply(x.at.ID, x.batch.Edge, x.item)
+	}
+	return nil
 }
 
 // textOf returns the text of an edge's message, which has usually been fetched already. It reports

@@ -27,7 +27,7 @@ const (
 	ItemDisconnect                       // Close, Ask; without a code the session has left, and the reason is its [room.Cause]
 	itemLarge                            // encoding only: a message whose text is beside the log; Large, Length
 	ItemRequest                          // Text, a [request.Request]; Ask; no session
-	ItemLook                             // Ask; asks about a room only if it is in memory, or is a [MemoryQuestion]
+	ItemLook                             // Ask; asks about a room only if it is in memory, or is a [MemoryQuestion] or a [Withdrawal]
 	itemLargeRequest                     // like itemLarge; Ask
 	itemOffer                            // encoding only: the Offer of the item that follows
 )
@@ -58,6 +58,8 @@ type Item struct {
 	// Begins means that the room may be new and must be added to the room list. Only the edge uses
 	// it.
 	Begins bool
+	// withdrawn marks a question whose [Withdrawal] came while it waited for its room. A [Work] must not read it.
+	withdrawn bool
 }
 
 // toFetch reports whether the item's text still has to be fetched.

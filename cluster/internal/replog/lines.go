@@ -9,6 +9,9 @@ func lineOf(it *Item) lineName {
 	if it.Client != "" {
 		return lineName{room: it.Room, client: it.Client}
 	}
+	if it.isWithdrawal() { // it must not overtake its question
+		return lineName{room: it.Room}
+	}
 	return lineName{room: it.Room, session: it.Session}
 }
 

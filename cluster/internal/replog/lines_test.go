@@ -72,3 +72,23 @@ func TestSessionsTakeTurns(t *testing.T) {
 		t.Errorf("the last is %+v", last[len(last)-1])
 	}
 }
+
+func TestWithdrawalStaysBehindItsQuestion(t *testing.T) {
+	s := NewSender("e", room.Limits{})
+	for ask := range uint64(10) {
+		question := Item{Kind: ItemRequest, Room: "r", Ask: ask, Text: make([]byte, smallItem)}
+		s.Add(question)
+		s.Add(Withdrawal(&question))
+	}
+	asked := map[uint64]bool{}
+	for s.waits() {
+		b := s.Take(2*smallItem, true)
+		s.Appended(b)
+		for _, it := range b.Items {
+			if it.isWithdrawal() && !asked[it.Ask] {
+				t.Fatalf("question %d is withdrawn before it is asked", it.Ask)
+			}
+			asked[it.Ask] = true
+		}
+	}
+}

@@ -155,6 +155,8 @@ type Reply struct {
 	Sessions []room.SessionInfo
 	Answer   []byte // a [request.Answer], or a list of the sessions' edges, as JSON
 	Document []byte // the document read, as JSON; sent separately
+	// Withdrawn marks the reply to a [Withdrawal]. It is for the owner, and is not encoded.
+	Withdrawn bool
 }
 
 // DocumentFor returns the recipient name for the output that carries the document a question asked
@@ -271,6 +273,8 @@ func (f *Replica) take(at Place, b *Batch, it *Item) []Output {
 	switch {
 	case it.Kind == ItemEdgeGone:
 		return f.edgeGone(at, b, it)
+	case it.isWithdrawal():
+		return f.withdraw(at.ID, b.Edge, it)
 	case it.Kind == ItemLook && it.Session != "":
 		return []Output{{ID: at.ID, Edge: b.Edge, Room: it.Room, Reply: f.admission(it)}}
 	case it.Kind == ItemLook && f.Rooms[it.Room] == nil && f.Awaited[it.Room] == nil:

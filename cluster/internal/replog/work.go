@@ -99,7 +99,7 @@ func (f *Replica) Worked(name string) []Output {
 		report()
 	}
 	for range w.done {
-		f.next(r)
+		w.out = append(w.out, f.next(r)...)
 	}
 	left := len(w.items) - w.done
 	if left > 0 {
