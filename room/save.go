@@ -64,6 +64,7 @@ var saveAgain = flow.Backoff{First: time.Second, Longest: 30 * time.Second}
 
 func (s *saver) init(r *Room) {
 	s.room, s.behind.Changes.Node = r, &r.manager.stats.changeBytes
+	s.behind.Changes.MemoryLimit = r.config.Budget.Limit()
 	s.busy = flow.NewSemaphore(1)
 	if d := engine.DocumentOf(r.state); d.SkipsAhead() {
 		s.resumed = d.Timestamp()
@@ -102,6 +103,11 @@ func (s *saver) schedule() {
 		if s.urgent {
 			s.hurryLocked()
 		}
+	}
+	// Even a room that is slow to save gets no rest now, since its history would get a gap.
+	if s.behind.Changes.Pressing() && s.timer != nil && !s.room.closed && s.behind.State() == writebehind.Waiting && s.timer.Stop() {
+		s.hurried = true
+		s.timer.Reset(0)
 	}
 }
 

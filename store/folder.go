@@ -190,31 +190,35 @@ func (f *Folder) load(ctx context.Context, id string, parse func([]byte) (*room.
 	case slices.Contains(f.unnamed, fileName(id)):
 		name = fileName(id)
 	case slices.Contains(f.logged, id):
-		return f.replay(ctx, id, nil)
+		return f.replay(ctx, id, noFile)
 	default:
 		return nil, nil
 	}
 	path := filepath.Join(f.dir, name)
-	text, err := read(ctx, path)
-	if err != nil {
-		return nil, fmt.Errorf("%s cannot be read: %w", path, err)
-	}
-	s, err := parse(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return f.replay(ctx, id, s.Forget(f.resume))
+	return f.replay(ctx, id, func() (*room.Snapshot, error) {
+		text, err := read(ctx, path)
+		if err != nil {
+			return nil, fmt.Errorf("%s cannot be read: %w", path, err)
+		}
+		s, err := parse(text)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		return s.Forget(f.resume), nil
+	})
 }
 
-func (f *Folder) replay(ctx context.Context, id string, stored *room.Snapshot) (*room.Snapshot, error) {
-	r, err := f.log.Replay(ctx, id, stored, true)
+func (f *Folder) replay(ctx context.Context, id string, stored func() (*room.Snapshot, error)) (*room.Snapshot, error) {
+	r, err := f.log.Load(ctx, id, true, stored)
 	return r.Snapshot, err
 }
 
+func noFile() (*room.Snapshot, error) { return nil, nil }
+
 // isOnlyLogged reports whether a log has a room from its beginning, so that the room needs no file.
 func isOnlyLogged(log *wal.Tails, id string) bool {
-	r, err := log.Replay(context.Background(), id, nil, true)
-	return err == nil && r.Changed
+	r, err := log.Load(context.Background(), id, true, noFile)
+	return err != nil || r.Changed // a room that cannot be read must not be overlooked
 }
 
 // Close unlocks the folder.

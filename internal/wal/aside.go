@@ -59,7 +59,7 @@ func (t *Tails) setAside(ctx context.Context, of *tail, log *slog.Logger, why er
 		failed = cmp.Or(failed, err)
 		part = nil
 	}
-	err := t.each(ctx, of, func(r record) {
+	_, err := t.each(ctx, of, func(r record) {
 		if len(part) >= defaultSegmentBytes {
 			store()
 		}

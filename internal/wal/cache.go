@@ -19,8 +19,9 @@ type cache struct {
 	// fixed once the log is read
 	limit     int64
 	scarce    bool                // the log exceeds the limit
-	reading   *flow.Semaphore     // held while a segment is in memory
-	replaying *semaphore.Weighted // see [Tails.reserve]
+	sliding   bool                // no save frees the cache, so it moves on with the rooms that are asked for
+	reading   *flow.Semaphore     // held while segments are read
+	replaying *semaphore.Weighted // see [Tails.Reserve]
 
 	// guarded by Tails.mu
 	records map[string][]byte
@@ -39,10 +40,14 @@ func (c *cache) offer(r record) {
 	c.records[r.room] = append(c.records[r.room], r.raw...)
 	c.size += int64(len(r.raw))
 	if c.size > c.limit {
-		clear(c.records)
-		c.size = 0
+		c.empty()
 		c.scarce = true
 	}
+}
+
+func (c *cache) empty() {
+	clear(c.records)
+	c.size = 0
 }
 
 func (c *cache) drop(room string) {
@@ -50,8 +55,8 @@ func (c *cache) drop(room string) {
 	delete(c.records, room)
 }
 
-// reserve implements [Log.Reserve].
-func (t *Tails) reserve(ctx context.Context, room string) (release func(), err error) {
+// Reserve is [Log.Reserve] for a log that need not be open.
+func (t *Tails) Reserve(ctx context.Context, room string) (release func(), err error) {
 	tail := t.of(room)
 	if tail == nil || !t.cache.scarce {
 		return nil, nil
@@ -63,35 +68,45 @@ func (t *Tails) reserve(ctx context.Context, room string) (release func(), err e
 	return func() { t.cache.replaying.Release(bytes) }, nil
 }
 
-// each visits the records of a tail in order. visit must copy what it keeps.
-func (t *Tails) each(ctx context.Context, of *tail, visit func(record)) error {
-	within := func(r record) {
-		if r.room == of.room && of.first <= r.seq && r.seq <= of.last {
+// each visits the records of a tail in order. visit must copy what it keeps. removed is how many bytes of the room's
+// records have left the log since it was read.
+func (t *Tails) each(ctx context.Context, of *tail, visit func(record)) (removed int64, err error) {
+	removed = of.bytes
+	err = t.scanFor(ctx, of, func(r record) {
+		if r.room != of.room || r.seq > of.last {
+			return
+		}
+		removed -= int64(len(r.raw))
+		if r.seq >= of.first {
 			visit(r)
 		}
-	}
-	if t.scanCached(of, within) {
+	})
+	return removed, err
+}
+
+// scanFor visits the records of a tail's room, and perhaps others.
+func (t *Tails) scanFor(ctx context.Context, of *tail, visit func(record)) error {
+	if t.scanCached(of, visit) {
 		return nil
 	}
 	if err := t.cache.reading.Acquire(ctx); err != nil {
 		return err
 	}
 	defer t.cache.reading.Release()
-	if t.scanCached(of, within) { // the reader before this one may have brought it along
+	if t.scanCached(of, visit) { // the reader before this one may have brought it along
 		return nil
 	}
 	next, segments := t.plan(of)
 	for _, number := range segments {
-		data, err := t.from.Read(ctx, number)
-		if err != nil {
-			return unreadable(err)
-		}
-		scan(data, func(r record) {
-			within(r)
+		_, _, err := scanSegment(ctx, t.from, number, func(r record) {
+			visit(r)
 			if records, planned := next[r.room]; planned {
 				next[r.room] = append(records, r.raw...)
 			}
 		})
+		if err != nil {
+			return unreadable(err)
+		}
 	}
 	t.keep(next)
 	return nil
@@ -112,8 +127,13 @@ func (t *Tails) plan(wanted *tail) (next map[string][]byte, segments []int64) {
 	defer t.mu.Unlock()
 	next = map[string][]byte{}
 	segments = slices.Clone(wanted.segments)
+	rooms := slices.Sorted(maps.Keys(t.rooms))
+	if t.cache.sliding {
+		t.cache.empty()
+		rooms = rooms[slices.Index(rooms, wanted.room)+1:]
+	}
 	free := t.cache.limit - t.cache.size
-	for _, room := range slices.Sorted(maps.Keys(t.rooms)) {
+	for _, room := range rooms {
 		tail := t.rooms[room]
 		if tail != wanted && tail.bytes <= free && t.cache.records[room] == nil {
 			next[room] = make([]byte, 0, tail.bytes)

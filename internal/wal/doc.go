@@ -14,6 +14,8 @@
 //	record.go    the bytes of a record, and how damage is found
 //	entry.go     the record of one event in a room
 //	tails.go     reading a log
+//	stream.go    reading a segment in little memory
+//	reader.go    a command's view of a log, also beside a running node
 //	cache.go     the records that are in memory for a replay
 //	replay.go    whether a tail belongs to a stored room, and its replay
 //	aside.go     keeping what cannot be replayed

@@ -82,7 +82,7 @@ func drain(ctx context.Context, h Home, to Storage, log *slog.Logger) (left map[
 }
 
 func (t *Tails) save(ctx context.Context, room string, files bool, to Storage) (lost, err error) {
-	release, err := t.reserve(ctx, room)
+	release, err := t.Reserve(ctx, room)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func (t *Tails) save(ctx context.Context, room string, files bool, to Storage) (
 	if err != nil {
 		return nil, err
 	}
-	r, err := t.Replay(ctx, room, stored, files)
+	r, err := t.replay(ctx, room, stored, files)
 	if r.Changed {
 		err = to.Save(ctx, room, r)
 	}

@@ -105,10 +105,18 @@ func (f *Folder) Read(_ context.Context, segment int64) ([]byte, error) {
 	return readRegular(f.Name(segment))
 }
 
+// checkRegular fails for a link or a pipe, but not for a missing file.
+func checkRegular(path string) error {
+	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("%w: %s is not a regular file: put the file itself there, or remove it", ErrUnfit, path)
+	}
+	return nil
+}
+
 // readRegular follows no link and opens no pipe. It returns nil for a missing file.
 func readRegular(path string) ([]byte, error) {
-	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%w: %s is not a regular file: put the file itself there, or remove it", ErrUnfit, path)
+	if err := checkRegular(path); err != nil {
+		return nil, err
 	}
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -19,6 +19,8 @@ type Replayed struct {
 	Changes  []document.Change // the latest; without their content if the storage keeps files, and so no history
 	// Lost says why some changes of the tail are not in Snapshot, or is nil.
 	Lost error
+
+	removed int64 // see [Tails.each]
 }
 
 var (
@@ -27,9 +29,9 @@ var (
 	errBadChange = errors.New("a change in the log cannot be applied")
 )
 
-// Replay applies a room's tail, if it has any, to the stored room. files is [Home.Files].
+// replay applies a room's tail, if it has any, to the stored room. files is [Home.Files].
 // It fails only if the tail is not in memory, and cannot be read.
-func (t *Tails) Replay(ctx context.Context, room string, stored *document.Snapshot, files bool) (Replayed, error) {
+func (t *Tails) replay(ctx context.Context, room string, stored *document.Snapshot, files bool) (Replayed, error) {
 	out := Replayed{Snapshot: stored}
 	tail := t.of(room)
 	if tail == nil {
@@ -50,6 +52,7 @@ func (t *Tails) Replay(ctx context.Context, room string, stored *document.Snapsh
 	if err != nil {
 		return out, err
 	}
+	out.removed = run.removed
 	if len(run.bad) > 0 {
 		out.Lost = errBadChange
 	}
@@ -120,6 +123,7 @@ type run struct {
 	document *document.Document // nil once an entry has failed, which leaves it half changed
 	bad      []int64            // the sequence numbers of the entries that have failed, also in earlier passes
 	changed  bool
+	removed  int64 // see [Tails.each]
 
 	files   bool
 	changes []document.Change
@@ -135,7 +139,7 @@ func (t *Tails) apply(ctx context.Context, tail *tail, base *document.Snapshot, 
 	pass := new(run)
 	for pass.document == nil {
 		pass = &run{document: document.Open(base), bad: pass.bad, files: files, free: free}
-		err := t.each(ctx, tail, func(r record) {
+		removed, err := t.each(ctx, tail, func(r record) {
 			if r.kind == kindEntry && r.seq > after {
 				pass.apply(r)
 			}
@@ -143,6 +147,7 @@ func (t *Tails) apply(ctx context.Context, tail *tail, base *document.Snapshot, 
 		if err != nil {
 			return nil, err
 		}
+		pass.removed = removed
 	}
 	return pass, nil
 }

@@ -110,7 +110,7 @@ func TestLogCutAtEveryByteOpens(t *testing.T) {
 			must(t, os.WriteFile(path, append([]byte(whole[:length]), make([]byte, zeros)...), 0o600))
 			tails, err := Read(t.Context(), NewFolder(n.dir))
 			must(t, err)
-			got, err := tails.Replay(t.Context(), "a", new(document.Snapshot), true)
+			got, err := tails.replay(t.Context(), "a", new(document.Snapshot), true)
 			if must(t, err); got.Snapshot.Len() != notes || got.Lost != nil || !tails.Whole {
 				t.Fatalf("cut at %d: %d notes, want %d; lost: %v; whole: %v", length, got.Snapshot.Len(), notes, got.Lost, tails.Whole)
 			}

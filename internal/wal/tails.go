@@ -45,13 +45,7 @@ type tail struct {
 	saved  int64        // the sequence number up to which that checkpoint has the records
 }
 
-// Read reads a log into memory without changing it. from may be nil. Beside a running node, call Read before you read
-// a room, since the node removes changes from the log as it saves them.
-func Read(ctx context.Context, from Segments) (*Tails, error) {
-	return readWithin(ctx, from, unbounded)
-}
-
-// readWithin is [Read] with a bound on the bytes of records in memory. A replay reads the others again.
+// readWithin reads a log with a bound on the bytes of records in memory. A replay reads the others again.
 func readWithin(ctx context.Context, from Segments, memory int64) (*Tails, error) {
 	return readChosen(ctx, from, memory, func(int64) bool { return true })
 }
@@ -69,14 +63,13 @@ func readChosen(ctx context.Context, from Segments, memory int64, chosen func(se
 		if n < 0 || !chosen(n) {
 			continue
 		}
-		data, err := from.Read(ctx, n)
-		switch {
-		case err != nil:
-			return nil, unreadable(err)
-		case n == marker:
-			t.marker, t.Whole = string(data), vouches(string(data), from)
-		case !t.add(n, data):
-			return nil, fmt.Errorf("%w: a later release has written %s: start that release, and stop it cleanly", ErrUnfit, from.Name(n))
+		if n == marker {
+			err = t.readMarker(ctx)
+		} else {
+			err = t.add(ctx, n)
+		}
+		if err != nil {
+			return nil, err
 		}
 	}
 	_, copiable := from.(*Folder) // a database's dump has the rooms and the log as of one moment
@@ -93,13 +86,22 @@ func readChosen(ctx context.Context, from Segments, memory int64, chosen func(se
 
 func unreadable(err error) error { return fmt.Errorf("the write-ahead log cannot be read: %w", err) }
 
-// add reads a segment. It returns false if the segment has an unknown kind of record.
-func (t *Tails) add(number int64, data []byte) bool {
+func (t *Tails) readMarker(ctx context.Context) error {
+	data, err := t.from.Read(ctx, marker)
+	if err != nil {
+		return unreadable(err)
+	}
+	t.marker = string(data)
+	t.Whole = vouches(t.marker, t.from)
+	return nil
+}
+
+// add reads a segment. It refuses an unknown kind of record.
+func (t *Tails) add(ctx context.Context, number int64) error {
 	s := newSegment(number)
-	s.size = int64(len(data))
 	t.segments = append(t.segments, s)
 	known := true
-	found := scan(data, func(r record) {
+	size, found, err := scanSegment(ctx, t.from, number, func(r record) {
 		known = known && r.kind <= kindCheckpoint
 		if t.rooms[r.room] == nil {
 			t.rooms[r.room] = &tail{room: r.room, first: r.seq}
@@ -109,11 +111,18 @@ func (t *Tails) add(number int64, data []byte) bool {
 		s.note(r.room, r.seq)
 		t.seq = max(t.seq, r.seq)
 	})
+	if err != nil {
+		return unreadable(err)
+	}
+	if !known {
+		return fmt.Errorf("%w: a later release has written %s: start that release, and stop it cleanly", ErrUnfit, t.from.Name(number))
+	}
+	s.size = int64(size)
 	if found != nil {
 		t.flaws[number] = found
 		t.Whole = t.Whole && found.torn // nobody has heard of a record that a kill has torn
 	}
-	return known
+	return nil
 }
 
 func (t *tail) add(segment int64, r record) {

@@ -51,7 +51,7 @@ func (l *Log) Reserve(ctx context.Context, room string) (release func(), err err
 	if l == nil {
 		return nil, nil
 	}
-	return l.tails.reserve(ctx, room)
+	return l.tails.Reserve(ctx, room)
 }
 
 // Load replays a room's tail onto the stored room, which may be nil, and returns the writer for its further changes.
@@ -67,7 +67,7 @@ func (l *Log) Load(ctx context.Context, room string, stored *document.Snapshot, 
 	out := Replayed{Snapshot: stored}
 	if t != nil {
 		var err error
-		if out, err = l.tails.Replay(ctx, room, stored, files); err != nil {
+		if out, err = l.tails.replay(ctx, room, stored, files); err != nil {
 			return nil, out, err
 		}
 	}

@@ -15,6 +15,8 @@ const maxRoomBytes, maxNodeBytes = 32 << 20, 128 << 20
 type Changes struct {
 	// Node counts the bytes that all rooms of the node hold. It must be set before the first change.
 	Node *atomic.Int64
+	// MemoryLimit is the node's, in bytes, or 0 if it has none. The changes of all rooms take at most half of it.
+	MemoryLimit int64
 
 	list  []document.Change // only appended to or replaced, so that a write can go on reading it
 	bytes int64
@@ -28,7 +30,7 @@ func weight(c *document.Change) int64 {
 // Add keeps a change. An erasure drops all before it.
 func (b *Changes) Add(c document.Change) {
 	w := weight(&c)
-	full := b.bytes+w > maxRoomBytes || b.Node.Load()+w > maxNodeBytes
+	full := b.bytes+w > maxRoomBytes || b.Node.Load()+w > b.share(2, maxNodeBytes)
 	if full || c.Kind == document.ChangeErase {
 		b.Clear()
 	}
@@ -36,6 +38,23 @@ func (b *Changes) Add(c document.Change) {
 		b.list, b.bytes = append(b.list, c), b.bytes+w
 		b.Node.Add(w)
 	}
+}
+
+// share returns the memory limit divided by a number, but at most a number of bytes.
+func (b *Changes) share(divisor, most int64) int64 {
+	if b.MemoryLimit == 0 {
+		return most
+	}
+	return min(most, b.MemoryLimit/divisor)
+}
+
+// worthAWrite is the least bytes of changes for which a room is written early.
+const worthAWrite = 64 << 10
+
+// Pressing reports whether the room should be written before its time, to free memory long before changes are dropped.
+// The share is small, because a write takes several times the memory of its changes.
+func (b *Changes) Pressing() bool {
+	return b.bytes >= worthAWrite && b.Node.Load() > b.share(16, maxNodeBytes/4)
 }
 
 // Split returns the changes up to a timestamp, and those after it. The caller must not modify them.

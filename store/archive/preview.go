@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/backup"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/rooms"
@@ -18,13 +19,19 @@ func (a *Archive) preview(ctx context.Context, tails *wal.Tails, id string) (vie
 	if !tails.Has(id) {
 		return a, nil, nil
 	}
-	stored, err := a.Load(ctx, id)
+	release, err := tails.Reserve(ctx, id)
 	if err != nil {
 		return nil, nil, err
 	}
-	r, err := tails.Replay(ctx, id, stored, false)
-	if err != nil || !r.Changed {
-		return a, r.Lost, err
+	if release != nil {
+		defer release()
+	}
+	r, err := tails.Load(ctx, id, false, func() (*room.Snapshot, error) { return a.Load(ctx, id) })
+	if err != nil {
+		return nil, nil, err
+	}
+	if !r.Changed {
+		return a, r.Lost, nil
 	}
 	store := *a.store.Store
 	store.Backend = &overlay{Backend: store.Backend, written: map[string]overlaid{}}

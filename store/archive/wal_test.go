@@ -1,11 +1,16 @@
 package archive_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/archivetest"
+	"github.com/weftsync/weft/store/archive/internal/fixture"
 )
 
 // After many crashes, the replay of a log may give a room whose merged gaps cover the archived timestamp.
@@ -33,4 +38,20 @@ func TestArchiveIsNotAheadOfTheChangesThatContinueIt(t *testing.T) {
 	if ahead, err := single.SaveProgress(ctx, "r", p); ahead != nil || err != nil {
 		t.Errorf("ahead: %v; error: %v", ahead != nil, err)
 	}
+}
+
+func TestRoomIsArchivedEarlyWhenItsChangesFillTheMemory(t *testing.T) {
+	const limit = 16 << 20
+	const edit = 8 << 10
+	site := fixture.NewSite(t)
+	n := startOneNode(t, site, room.Config{Budget: budget.New(limit)})
+	first := n.add("r", "a")
+	for i := range limit / 4 / edit {
+		n.send("r", "documentPatches", fmt.Sprintf(`{"a":{"text":"%d %s"}}`, i, strings.Repeat("x", edit)))
+	}
+	a := site.Open()
+	poll.Until(t, "a save long before the interval", func() bool {
+		s, err := a.Load(t.Context(), "r")
+		return err == nil && s != nil && s.Timestamp() > first+limit/32/edit
+	})
 }

@@ -279,6 +279,7 @@ func chain(changes []room.Change, after, upTo int64) (line []room.Change) {
 			byTimestamp[c.Timestamp] = i
 		}
 	}
+	line = slices.Grow(line, len(byTimestamp))
 	for upTo > after {
 		i, ok := byTimestamp[upTo]
 		if !ok {

@@ -191,6 +191,7 @@ func (p *Partition) trackLocked(name string) *tracked {
 		// The first write is early at random, which keeps rooms that began together apart.
 		r = &tracked{write: p.config.Hold.Writer(name), delay: p.delay() - rand.N(p.config.Interval/2+1)}
 		r.Changes.Node, p.rooms[name] = &p.held, r
+		r.Changes.MemoryLimit = p.config.Budget.Limit()
 	}
 	return r
 }
@@ -229,7 +230,8 @@ func (p *Partition) Changed(id replog.ID, c *replog.Recorded) {
 		r.tail.erased = r.tail.erased || change.Kind == document.ChangeErase
 		r.Changes.Add(change)
 	}
-	if c.Urgent {
+	pressing := r.State() == writebehind.Waiting && r.Changes.Pressing() // a failed write keeps its backoff
+	if c.Urgent || pressing {
 		r.Hurry()
 		flow.Wake(p.woken)
 	}

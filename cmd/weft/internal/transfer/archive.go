@@ -57,11 +57,7 @@ func (a archived) Export(ctx context.Context, id string) (*room.Snapshot, error)
 	if err != nil {
 		return nil, err
 	}
-	s, err := a.archive.Load(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	r, err := tails.Replay(ctx, id, s, false)
+	r, err := tails.Load(ctx, id, false, func() (*room.Snapshot, error) { return a.archive.Load(ctx, id) })
 	if err == nil && r.Snapshot == nil {
 		return nil, room.ErrNoRoom
 	}

@@ -168,6 +168,13 @@ func (h *Head) Describe(s *room.Snapshot, born, position string) {
 // Append adds changes inline. A change that carries its resulting document also gets a snapshot entry, so that later
 // changes can be replayed from there. The caller must upload that document and set the entry's Object.
 func (h *Head) Append(changes []room.Change) {
+	// Growing step by step would allocate five times the size of the changes.
+	const numbers = 32 // more than the numbers and lengths of a usual change take
+	size := 0
+	for _, c := range changes {
+		size += numbers + len(c.Kind) + len(c.Client) + len(c.Subject) + len(c.User) + len(c.Flips) + len(c.Patches)
+	}
+	h.InlineData = slices.Grow(h.InlineData, size)
 	for _, c := range changes {
 		before := len(h.InlineData)
 		h.InlineData = h.Inline.Add(h.InlineData, c)
