@@ -251,7 +251,11 @@ autoscaling:
   minReplicas: 3
   # -- Maximum number of nodes.
   maxReplicas: 10
-  # -- Target CPU use per node, as a percentage of its request; 0 disables scaling by CPU.
+  # -- Target rate of received messages per node, which is [the best signal](#scaling) but needs a custom metrics adapter;
+  # 0 disables scaling by messages.
+  targetMessagesPerSecond: 0
+  # -- Target CPU use per node, as a percentage of its request, or of one core with the default request; 0 disables
+  # scaling by CPU.
   targetCPUUtilizationPercentage: 70
   # -- Target connections per node, from the pod metric `weft_connections`, which needs a custom metrics adapter; 0
   # disables scaling by connections.

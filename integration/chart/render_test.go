@@ -198,7 +198,7 @@ func ciValues(t *testing.T) map[string]values {
 		t.Fatalf("no values in %s/ci: %v", chartDir, err)
 	}
 	found := map[string]values{}
-	for _, file := range files {
+	for _, file := range append(files, chartDir+"/examples/production.yaml") {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

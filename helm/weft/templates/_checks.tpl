@@ -201,8 +201,8 @@ Then pass --set redis.existingSecret=weft-redis. To try Weft out: --set redis.em
 {{- if gt (int $h.minReplicas) (int $h.maxReplicas) }}
 {{- fail (printf "autoscaling.minReplicas: %d is more than maxReplicas, %d." (int $h.minReplicas) (int $h.maxReplicas)) }}
 {{- end }}
-{{- if not (or $h.targetCPUUtilizationPercentage $h.targetConnections) }}
-{{- fail "autoscaling: set targetCPUUtilizationPercentage or targetConnections; otherwise there is no metric to scale on." }}
+{{- if not (or $h.targetMessagesPerSecond $h.targetCPUUtilizationPercentage $h.targetConnections) }}
+{{- fail "autoscaling: set targetMessagesPerSecond, targetCPUUtilizationPercentage or targetConnections; otherwise there is no metric to scale on." }}
 {{- end }}
 {{- if and $h.targetCPUUtilizationPercentage (not (dig "requests" "cpu" "" $resources)) (not (dig "limits" "cpu" "" $resources)) }}
 {{- fail "autoscaling.targetCPUUtilizationPercentage: this is a percentage of resources.requests.cpu, which is not set." }}

@@ -23,6 +23,15 @@
     kubectl create secret generic {{ $name }}-gossip --namespace {{ .Release.Namespace }} --from-literal={{ $v.gossip.key }}="$(openssl rand -base64 32)"
   Then set gossip.existingSecret to that Secret's name.
 {{- end }}
+{{- if $v.autoscaling.enabled }}
+{{- if $v.autoscaling.targetCPUUtilizationPercentage }}
+- The autoscaler scales on CPU, which adds more nodes than needed, above all with less than one core for each.
+  Scale on autoscaling.targetMessagesPerSecond instead, as the chart's examples/production.yaml does.
+{{- end }}
+{{- if not (or (hasKey ($v.settings | default dict) "rebalance") (include "weft.setOutside" (dict "root" . "settings" (list "rebalance")))) }}
+- Open sockets do not move to the nodes that the autoscaler adds. Set settings.rebalance to true.
+{{- end }}
+{{- end }}
 {{- if not (or $v.ingress.tls $v.httpRoute.enabled) }}
 - Weft does not terminate TLS. Put a load balancer with a certificate in front of it.
 {{- end }}

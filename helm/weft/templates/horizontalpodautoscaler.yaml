@@ -17,17 +17,19 @@ spec:
       resource:
         name: cpu
         target:
+          {{- with include "weft.absoluteCPUTarget" $ }}
+          type: AverageValue
+          averageValue: {{ . }}m
+          {{- else }}
           type: Utilization
           averageUtilization: {{ . }}
+          {{- end }}
     {{- end }}
     {{- with int $h.targetConnections }}
-    - type: Pods
-      pods:
-        metric:
-          name: weft_connections
-        target:
-          type: AverageValue
-          averageValue: {{ . | quote }}
+    {{- include "weft.podMetric" (list "weft_connections" .) | nindent 4 }}
+    {{- end }}
+    {{- with int $h.targetMessagesPerSecond }}
+    {{- include "weft.podMetric" (list "weft_messages_received" .) | nindent 4 }}
     {{- end }}
   behavior:
     scaleUp:

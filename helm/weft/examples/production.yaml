@@ -1,0 +1,38 @@
+# A production cluster that grows with its active users. It needs the three Secrets of the chart's README, the
+# Prometheus operator and prometheus-adapter. Add your image, your archive, and a route or an Ingress.
+auth:
+  existingSecret: weft-auth
+redis:
+  existingSecret: weft-redis
+gossip:
+  existingSecret: weft-gossip
+
+# There is no CPU limit, because throttling stalls every room of a node.
+resources:
+  requests:
+    cpu: "1"
+    memory: 1Gi
+  limits:
+    memory: 1Gi
+
+autoscaling:
+  enabled: true
+  minReplicas: 3
+  # Check that your Redis carries this many busy nodes: see Sizing in docs/operate.md.
+  maxReplicas: 10
+  # Half of what one core holds: 300 active users, who send 12.8 messages a second each.
+  targetMessagesPerSecond: 3840
+  # Idle pages send nothing, but take memory.
+  targetConnections: 20000
+  targetCPUUtilizationPercentage: 0
+
+settings:
+  # Without this, a new node gets only the clients that connect later.
+  rebalance: true
+
+serviceMonitor:
+  enabled: true
+prometheusRule:
+  enabled: true
+dashboard:
+  enabled: true
