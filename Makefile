@@ -468,6 +468,10 @@ compose: image .env ## start compose.yaml: two nodes, a load balancer, Redis and
 bench-cluster: build ## benchmark three nodes that share a Redis (BENCH='--rounds 1' for options)
 	cd integration && go run ./bench cluster --weft $(abspath $(BIN)) $(BENCH)
 
+.PHONY: bench-capacity
+bench-capacity: build ## find the users that one core holds, and play overloads (20 min; BENCH='--help' for options)
+	cd integration && go run ./bench capacity --weft $(abspath $(BIN)) $(BENCH)
+
 .PHONY: bench-archive
 bench-archive: build ## benchmark a cluster with and without an archive (BENCH='--help' for options)
 	cd integration && go run ./bench archive --weft $(abspath $(BIN)) $(BENCH)

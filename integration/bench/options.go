@@ -31,6 +31,10 @@ type options struct {
 	// Flags of the cluster suite.
 	users, idleRooms int
 
+	// Flags of the capacity suite.
+	chart       string
+	overloadFor time.Duration
+
 	// Flags of the archive and history suites.
 	boards, rooms   int
 	delay, interval time.Duration

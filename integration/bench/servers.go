@@ -69,7 +69,7 @@ func (c *cluster) settle() {
 	c.await("the nodes to share the partitions", 100*time.Millisecond, time.Minute, steadyFor(time.Second, func() bool {
 		before := owned
 		owned = collect(c.Nodes, func(n *local.Node) float64 { return c.metrics(n)["weft_cluster_owned_partitions"] })
-		return slices.Equal(owned, before) && sum(owned) == partitions && slices.Min(owned) >= partitions/6
+		return slices.Equal(owned, before) && sum(owned) == partitions && slices.Min(owned) >= partitions/float64(2*max(3, len(c.Nodes)))
 	}))
 }
 

@@ -24,7 +24,9 @@ type Config struct {
 	// Masters makes Redis a Redis Cluster of so many masters. With 0 it is a plain server.
 	Masters int
 	Args    []string // extra arguments for `weft serve`
-	Listen  string   // load balancer address; empty for none
+	// Launcher is a command that runs each node and Redis, such as taskset with its options.
+	Launcher []string
+	Listen   string // load balancer address; empty for none
 	// Admin is where the load balancer serves the admin address of a ready node; empty for nowhere.
 	// It must be a loopback address, because the nodes take its requests for local ones.
 	Admin string
@@ -95,6 +97,9 @@ func Start(ctx context.Context, c Config) (*Cluster, error) {
 			"--redis-url", redisURL, "--gossip-listen", n.Gossip, "--gossip-advertise", n.Gossip, "--peer-listen", n.Peer,
 			"--join", strings.Join(gossip, ",")}, c.Args...)
 		n.ready = program.Ready(n.Admin)
+	}
+	for _, p := range x.Programs() {
+		p.Launcher = c.Launcher
 	}
 	if c.Listen != "" {
 		if x.Balancer, err = newBalancer(c, x.Nodes, logs); err != nil {

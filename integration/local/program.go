@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,11 +16,12 @@ import (
 // Program is a restartable process. It is not safe for concurrent use.
 type Program struct {
 	// Fixed after construction.
-	Name  string
-	Env   []string // added to the environment; set it before Start
-	args  []string // including the program
-	out   io.Writer
-	ready func(context.Context) bool
+	Name     string
+	Env      []string // added to the environment; set it before Start
+	Launcher []string // a command that replaces itself with the program; set it before Start
+	args     []string // including the program
+	out      io.Writer
+	ready    func(context.Context) bool
 
 	*program.Process // the most recent; nil until started
 }
@@ -31,7 +33,8 @@ const (
 
 // Start starts the process and waits until it is ready. On error it is not left running.
 func (p *Program) Start(ctx context.Context) (err error) {
-	cmd := exec.Command(p.args[0], p.args[1:]...)
+	args := slices.Concat(p.Launcher, p.args)
+	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Env = program.Environment(p.Env...)
 	if p.out != nil {
 		cmd.Stdout = p.out

@@ -19,7 +19,9 @@ func TestAUserUpdatesOnlyWhatTheyCreated(t *testing.T) {
 		ids, exists := newIDs{}, map[string]bool{}
 		for n, x := range slices.Concat(before, s[first:], s[:first]) {
 			var m struct{ DocumentPatches, EphemeralPatches []map[string]map[string]any }
-			frame := x.frame(ids, "c", int64(n), time.Second)
+			var unsent batch
+			unsent.add(x, ids, time.Second)
+			frame := unsent.message("c")
 			if err := json.Unmarshal(frame, &m); err != nil {
 				t.Fatalf("%s: %v", frame, err)
 			}

@@ -1,108 +1,168 @@
 package replay
 
 import (
-	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
 
 	"github.com/weftsync/weft/internal/canvas"
-	"github.com/weftsync/weft/internal/flow"
 )
 
-// user is one person at work.
+// user is one person at work. This file has what they send, and listen.go what they receive.
 type user struct {
-	*crowd
-	conn   *canvas.Conn
-	client string
-	ids    newIDs
-	offset time.Duration
+	crowd        *Crowd
+	room, client string
+	offset       time.Duration
+	ctx          context.Context
+	leave        context.CancelFunc
+	tasks        sync.WaitGroup
 
-	sent           int64
-	edits, cursors []time.Duration // how long the others' measured frames took to arrive
+	presencePace, editPace atomic.Int64 // as the room has told the module
+	notes                  atomic.Int64
+
+	// play owns these.
+	ids      newIDs
+	unsent   batch
+	sentAt   time.Duration
+	messages int
+	edits    int
+
+	// listen owns these.
+	server    int
+	notesSeen int // at the last join
+	cursors   map[string]*sighting
+
+	mu      sync.Mutex
+	conn    *canvas.Conn // nil while offline
+	unacked []sentEdit
 }
 
-// join connects as a browser does, which offers compression, and reads the room.
-func (u *user) join(ctx context.Context, server, room, token string) error {
-	socket, _, err := websocket.Dial(ctx, canvas.URL(server, room, u.client, token), &websocket.DialOptions{
-		CompressionMode:      websocket.CompressionContextTakeover,
-		CompressionThreshold: 1, // browsers compress every message
-	})
-	if err != nil {
-		return err
-	}
-	socket.SetReadLimit(-1)
-	u.conn = &canvas.Conn{Conn: socket}
-	if err := u.conn.Send(ctx, canvas.Hello); err != nil {
-		return err
-	}
-	_, err = u.conn.DiscardUntil(ctx, "synced")
-	return err
+type sentEdit struct {
+	id   string
+	text []byte
 }
 
-func (u *user) send(x step) error {
-	now := time.Since(u.began)
-	u.sent++
-	if u.measures(now) {
-		u.frames.Add(1)
-		if x.stampAt > 0 {
-			u.due.Add(RoomSize - 1)
-		}
-	}
-	return u.conn.Write(context.Background(), websocket.MessageText, x.frame(u.ids, u.client, u.sent, now))
+func newUser(c *Crowd, room string, server int) *user {
+	u := &user{crowd: c, room: room, server: server, client: NewUUID(), ids: newIDs{}, cursors: map[string]*sighting{}}
+	u.ctx, u.leave = context.WithCancel(c.ctx)
+	return u
 }
 
-// play sends the script from the user's offset until ctx is done.
-func (u *user) play(ctx context.Context) error {
-	n, before := u.script.from(u.offset)
+// play sends the script from the user's offset until they leave.
+func (u *user) play() {
+	c := u.crowd
+	n, before := c.script.from(u.offset)
 	for _, x := range before {
-		if err := u.send(x); err != nil {
-			return err
-		}
+		u.unsent.add(x, u.ids, 0)
 	}
-	for zero := u.began.Add(-u.offset); flow.Sleep(ctx, time.Until(zero.Add(u.script[n].at)), nil); {
-		if err := u.send(u.script[n]); err != nil {
-			return err
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for zero := c.now() - u.offset; !c.resting.Load(); {
+		stepAt, sendAt := zero+c.script[n].at, u.sendAt()
+		if wait := min(stepAt, sendAt) - c.now(); wait > 0 || u.ctx.Err() != nil {
+			timer.Reset(wait)
+			select {
+			case <-timer.C:
+			case <-u.ctx.Done():
+				return
+			}
 		}
-		if n++; n == len(u.script) {
-			n, zero = 0, zero.Add(u.script.length())
+		if sendAt <= stepAt {
+			u.send()
+			continue
 		}
-	}
-	return nil
-}
-
-// read receives until the socket ends.
-func (u *user) read() error {
-	var text bytes.Buffer
-	for {
-		_, r, err := u.conn.Reader(context.Background())
-		if err == nil {
-			text.Reset()
-			_, err = text.ReadFrom(r)
+		u.take(c.script[n], stepAt)
+		if n++; n == len(c.script) {
+			n, zero = 0, zero+c.script.length()
 		}
-		if err != nil {
-			return fmt.Errorf("a user's socket ended: %w", err)
-		}
-		u.edits = u.arrivals(u.edits, text.Bytes(), editStamp)
-		u.cursors = u.arrivals(u.cursors, text.Bytes(), cursorStamp)
 	}
 }
 
-// arrivals appends the age of each measured stamp in a message.
-func (u *user) arrivals(list []time.Duration, text []byte, stamp string) []time.Duration {
-	for {
-		_, rest, found := bytes.Cut(text, []byte(stamp))
-		if !found {
-			return list
-		}
-		text = bytes.TrimLeft(rest, "0123456789")
-		micros, err := strconv.ParseInt(string(rest[:len(rest)-len(text)]), 10, 64)
-		if sent := time.Duration(micros) * time.Microsecond; err == nil && u.measures(sent) {
-			list = append(list, time.Since(u.began)-sent)
-			u.arrived.Add(1)
+// sendAt returns when the unsent steps are due.
+func (u *user) sendAt() time.Duration {
+	const never = 1000 * time.Hour
+	switch {
+	case u.unsent.isEmpty():
+		return never
+	case !u.crowd.Module:
+		return 0
+	case u.unsent.urgent:
+		return u.sentAt + time.Duration(u.editPace.Load())
+	}
+	return u.sentAt + time.Duration(u.presencePace.Load())
+}
+
+func (u *user) take(x step, due time.Duration) {
+	u.unsent.add(x, u.ids, due)
+	if w := u.crowd.windowAt(due); w != nil {
+		w.frames.Add(1)
+		if x.edit && x.stampAt > 0 {
+			w.due.Add(int64(u.crowd.RoomSize - 1))
 		}
 	}
+}
+
+const (
+	noteEvery = 4 // edits
+	noteKey   = `/note"`
+)
+
+func (u *user) send() {
+	b := u.unsent
+	u.unsent, u.sentAt = batch{}, u.crowd.now()
+	u.messages++
+	id := u.client + "-" + strconv.Itoa(u.messages)
+	if u.crowd.Module {
+		id = u.client + "." + strconv.Itoa(u.messages) // the room keeps a receipt
+	}
+	u.mu.Lock()
+	if len(b.document) > 0 && u.crowd.Notes && !u.crowd.resting.Load() {
+		if u.edits++; u.edits%noteEvery == 0 {
+			b.document = append(b.document, fmt.Appendf(nil, `{"%s-%d%s:{"_exists":true}}`, u.client, u.notes.Add(1), noteKey))
+		}
+	}
+	text := b.message(id)
+	if len(b.document) > 0 {
+		u.unacked = append(u.unacked, sentEdit{id, text})
+	}
+	conn := u.conn
+	u.mu.Unlock()
+	write(conn, text)
+}
+
+// write leaves a failure for the reader to notice.
+func write(conn *canvas.Conn, text []byte) {
+	if conn != nil {
+		_ = conn.Write(context.Background(), websocket.MessageText, text)
+	}
+}
+
+// use repeats the edits without an ack on a new connection, and sends later ones there. conn is nil while offline.
+func (u *user) use(conn *canvas.Conn) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.conn = conn
+	for _, edit := range u.unacked {
+		write(conn, edit.text)
+	}
+}
+
+func (u *user) acknowledged(id []byte) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if len(u.unacked) > 0 && u.unacked[0].id == string(id) {
+		u.unacked = slices.Delete(u.unacked, 0, 1)
+	}
+}
+
+func (u *user) isSaving() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return len(u.unacked) > 0
 }

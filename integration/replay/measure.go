@@ -1,0 +1,85 @@
+package replay
+
+import (
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/weftsync/weft/internal/flow"
+)
+
+// Result is what the users saw in the measured time.
+type Result struct {
+	Duration time.Duration
+	Frames   int64 // of the recording, which a user with the module may merge
+	Bytes    int64 // of the messages that all users received
+	// Delivered is the share of edits that reached the other users. One who was offline gets a diff instead.
+	Delivered float64
+	// Edits and Cursors are the times from when a frame was due until another user had it, in ascending order.
+	Edits, Cursors []time.Duration
+	// Steps are the times between two positions of a cursor that kept moving, in ascending order.
+	Steps           []time.Duration
+	Closed, Refused int64 // sockets
+	// AfterWarmUp is how much of one pass of the recording is left when the measured time of [Run] begins.
+	AfterWarmUp time.Duration
+}
+
+// All returns the times of edits and cursors together, in ascending order.
+func (r Result) All() []time.Duration {
+	return slices.Sorted(slices.Values(slices.Concat(r.Edits, r.Cursors)))
+}
+
+// window collects the result for the frames that are due between two times of the crowd's clock.
+type window struct {
+	from                        time.Duration
+	to                          atomic.Int64
+	frames, bytes, due, arrived atomic.Int64
+
+	mu                    sync.Mutex
+	edits, cursors, steps []time.Duration
+}
+
+// windowAt returns the window that has a time, or nil.
+func (c *Crowd) windowAt(at time.Duration) *window {
+	if w := c.window.Load(); w != nil && at >= w.from && int64(at) < w.to.Load() {
+		return w
+	}
+	return nil
+}
+
+func (w *window) add(list *[]time.Duration, d time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	*list = append(*list, d)
+}
+
+// drainLimit is how long the last edits are waited for. The load goes on meanwhile.
+const drainLimit = 10 * time.Second
+
+// Measure measures the frames that are due while during runs.
+func (c *Crowd) Measure(during func()) Result {
+	w := &window{from: c.now()}
+	w.to.Store(math.MaxInt64)
+	closed, refused := c.closed.Load(), c.refused.Load()
+	c.window.Store(w)
+	during()
+	end := c.now()
+	w.to.Store(int64(end))
+	for flow.Sleep(c.ctx, 50*time.Millisecond, nil) && w.arrived.Load() < w.due.Load() {
+		if c.now() > end+drainLimit {
+			break
+		}
+	}
+	c.window.Store(nil)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	sorted := func(list []time.Duration) []time.Duration { return slices.Sorted(slices.Values(list)) }
+	return Result{
+		Duration: end - w.from, Frames: w.frames.Load(), Bytes: w.bytes.Load(),
+		Delivered: float64(w.arrived.Load()) / float64(max(1, w.due.Load())),
+		Edits:     sorted(w.edits), Cursors: sorted(w.cursors), Steps: sorted(w.steps),
+		Closed: c.closed.Load() - closed, Refused: c.refused.Load() - refused,
+	}
+}
