@@ -51,8 +51,8 @@ export class ModulePage extends Page {
   }
 
   override get busy(): boolean {
-    const { state, frames, pause } = this.#client
-    return (this.online && (state.status !== 'saved' || !!pause)) || (!this.hidden && (frames.screen.dirty.size > 0 || this.insides.historyAdapter.dirty))
+    const { state, frames, pace } = this.#client
+    return (this.online && (state.status !== 'saved' || pace.isWaiting)) || (!this.hidden && (frames.screen.dirty.size > 0 || this.insides.historyAdapter.dirty))
   }
 
   override async load(initialState?: Patch): Promise<void> {

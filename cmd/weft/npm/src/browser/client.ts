@@ -7,6 +7,7 @@ import { Frames } from './frames.js'
 import { insidesOf } from './insides.js'
 import { Keeper } from './keeper.js'
 import { Link, addressOf, checkAccess } from './link.js'
+import { Pace } from './pace.js'
 import { equal, isEmpty } from './patch.js'
 import type { Patch } from './patch.js'
 import { Pending } from './pending.js'
@@ -17,9 +18,6 @@ import { schemaOf } from './schema.js'
 import { Session } from './session.js'
 import type { Greeting, Message } from './session.js'
 import type { Events, Options, Refusal, State } from './types.js'
-
-/** The least time between two messages, in milliseconds. */
-const sendInterval = 30
 
 /** The latest client of each store. */
 const clients = new WeakMap<object, Client>()
@@ -35,8 +33,7 @@ export class Client {
   readonly frames: Frames
   readonly keeper: Keeper
   readonly files: Files
-  /** Set while the next message has to wait. */
-  pause?: ReturnType<typeof setTimeout>
+  readonly pace = new Pace(() => this.update())
   tooLong = Infinity
   /** What an empty room gets. The placeholder of a store that connects again has more, which may be another user's work. */
   readonly #initial: Patch
@@ -47,7 +44,6 @@ export class Client {
   #greeting?: Greeting
   /** The session, once the stored work that it must send first has been read. */
   #sender?: Session
-  #sessions = 0
   #tokenNamesUser = false
 
   constructor(
@@ -92,6 +88,7 @@ export class Client {
       ended: (code, text) => {
         this.#session?.ended(code, text)
         this.#session = this.#sender = undefined
+        this.pace.reset()
         this.presence.forgetOthers()
       },
       changed: () => {
@@ -125,6 +122,10 @@ export class Client {
   }
 
   #happened(event: TabEvent): void {
+    if (event === 'pressed' || event === 'released') {
+      this.pace.pointer(event === 'pressed')
+      return this.update()
+    }
     if (event === 'hidden' || event === 'frozen') {
       this.flush()
       // After `disconnect`, the work is meant to wait for this tab, as long as it runs.
@@ -163,7 +164,8 @@ export class Client {
 
   #receive(m: Message): void {
     if (m.type === 'event') this.emit('event', m.event)
-    if (m.type === 'clientCount') this.#sessions = m.count
+    if (m.type === 'clientCount') this.pace.sessions = m.count
+    if (m.type === 'pace') this.pace.follow(m)
     if (m.type === 'session') this.#greeting = m
     if (!this.#tokenNamesUser && (m.type === 'session' || m.type === 'synced')) void this.#identify(this.#greeting?.subject ?? '')
     this.#session?.receive(m)
@@ -197,11 +199,8 @@ export class Client {
   }
 
   send(): void {
-    if (this.pause || !this.#sender?.flush()) return
-    this.pause = setTimeout(() => {
-      this.pause = undefined
-      this.update()
-    }, sendInterval)
+    const sender = this.#sender
+    if (sender) this.pace.offer(sender.unsent, () => sender.flush())
   }
 
   /** Follows every change: it sends, stores, and publishes the state. */
@@ -225,7 +224,7 @@ export class Client {
     if (link !== 'joined') status = link
     else if (!this.#sender) status = 'connecting'
     const persistent = !this.files.outbox.hasFailed && (this.keeper.works ?? (status === 'connecting' && !unsaved))
-    const sessions = link === 'joined' ? this.#sessions : 0
+    const sessions = link === 'joined' ? this.pace.sessions : 0
     return { status, reason, detail, progress, canWrite: canWrite && !reason, role, unsaved, persistent, sessions }
   }
 
@@ -244,6 +243,7 @@ export class Client {
     this.flush()
     await this.keeper.adopt()
     await this.files.uploads.saved()
+    this.#sender?.flush(true) // the edits that have come meanwhile
     let edits: Set<Edit> | undefined
     return new Promise((resolve, reject) => {
       const check = () => {
@@ -267,7 +267,6 @@ export class Client {
     this.#life.abort()
     openClients.delete(this)
     this.flush()
-    clearTimeout(this.pause)
     this.link.stop('left')
     await this.keeper.close()
   }

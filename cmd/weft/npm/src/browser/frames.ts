@@ -4,6 +4,7 @@ import type { Files } from './files/index.js'
 import { origins } from './insides.js'
 import type { Insides, Mutation } from './insides.js'
 import type { Keeper } from './keeper.js'
+import type { Pace } from './pace.js'
 import { expanded, isEmpty, isSingleton, joined } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Pending } from './pending.js'
@@ -18,6 +19,7 @@ export interface FramesOwner {
   readonly presence: Presence
   readonly keeper: Keeper
   readonly files: Files
+  readonly pace: Pace
   readonly canSend: boolean
   emit(type: 'refused', event: Events['refused']): void
   emit(type: 'error', event: Events['error']): void
@@ -127,7 +129,10 @@ export class Frames {
       const made = this.#takeChanges(patch, edit)
       if (!isEmpty(made)) recorded.push({ ...mutation, patch: made })
     }
-    if (!isEmpty(edit)) this.owner.pending.add(edit)
+    if (!isEmpty(edit)) {
+      this.owner.pending.add(edit)
+      this.owner.pace.edited()
+    }
     return recorded
   }
 

@@ -6,7 +6,7 @@ import type { HttpRequest, HttpResponse } from './files/http.js'
 import type { Patch } from './patch.js'
 
 /** What happens to a tab. A phone may freeze a hidden tab without saying so. A tab that closes is reported as frozen. */
-export type TabEvent = 'hidden' | 'frozen' | 'shown' | 'online' | 'offline'
+export type TabEvent = 'hidden' | 'frozen' | 'shown' | 'online' | 'offline' | 'pressed' | 'released'
 
 export interface Platform {
   socket(url: string): Pick<WebSocket, 'send' | 'close' | 'addEventListener'>
@@ -78,6 +78,8 @@ export const browser = (): Platform => ({
     document.addEventListener('freeze', () => happened('frozen'), { signal })
     addEventListener('pagehide', () => happened('frozen'), { signal })
     for (const type of ['online', 'offline'] as const) addEventListener(type, () => happened(type), { signal })
+    addEventListener('pointerdown', () => happened('pressed'), { signal, capture: true })
+    for (const type of ['pointerup', 'pointercancel']) addEventListener(type, () => happened('released'), { signal, capture: true })
     if (document.hidden) tellVisibility()
   },
 

@@ -1,4 +1,5 @@
 // Cursors, selections and other passing state. A key belongs to the client that has created it.
+import type { Unsent } from './pace.js'
 import { applied, isEmpty, isSingleton, joined } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 
@@ -32,6 +33,11 @@ export class Presence {
       if (this.#others.has(key)) this.#own.delete(key)
       this.changed(key)
     }
+  }
+
+  get unsent(): Unsent | undefined {
+    if (isEmpty(this.#unsent)) return undefined
+    return Object.values(this.#unsent).some((entry) => '_exists' in entry) ? 'edits' : 'presence'
   }
 
   /** Returns the patches to send, if there are any. */

@@ -1,5 +1,6 @@
 // The conversation on one socket: catch up, answer a resync, and only then send the pending edits. docs/reference/protocol.md lists the messages.
 import type { Link } from './link.js'
+import type { Intervals, Unsent } from './pace.js'
 import { isEmpty, piecesOf, sizeOf } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import { idOf } from './pending.js'
@@ -29,7 +30,7 @@ export interface Greeting {
   timed?: boolean
 }
 
-export interface Message extends Greeting {
+export interface Message extends Greeting, Intervals {
   type: string
   clientId?: string
   messageId: string
@@ -186,6 +187,11 @@ export class Session {
     if (this.live) this.owner.pending.confirmed.apply(applied ?? [sent.patch], timestamp)
     this.owner.pending.remove(sent.edit)
     if (refused) this.owner.refused(refused)
+  }
+
+  get unsent(): Unsent | undefined {
+    const { pending, presence } = this.owner
+    return pending.edits.some((edit) => !this.#inFlight.has(idOf(edit))) ? 'edits' : presence.unsent
   }
 
   /** Sends the edits and the presence that are waiting, and reports whether there were any. */
