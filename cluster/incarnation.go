@@ -71,6 +71,7 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 	i.Log = c.Logger.With("node", i.ID)
 	i.Ctx, i.cancel = context.WithCancel(context.Background())
 	i.Trouble = redishealth.NewTrouble(i.Log)
+	i.Load = &s.load
 	i.CPU = flow.NewCPU(flow.HalfOfProcessors())
 	i.store = checkpoint.New(checkpoint.Config{Client: i.Storing, Prefix: c.Prefix, Escaped: c.escaped, CPU: i.CPU})
 	i.edge = newEdge(i)
@@ -100,7 +101,7 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 	i.gossip, err = gossip.Join(ctx, gossip.Config{
 		Name: c.NodeName, Incarnation: i.ID, Listen: c.GossipListen, Advertise: c.GossipAdvertise, Keyring: c.keyring,
 		Join: c.Join, PeerPort: i.deaths.Port(), PeerAdvertise: c.PeerAdvertise, Logger: i.Log, Rejoin: c.rejoin,
-		Newest: format.Newest, Version: i.versions.written, About: i.about, DeclaredDead: i.Lease.DeclaredDead,
+		Newest: format.Newest, Version: i.versions.written, About: i.about, DeclaredDead: i.Lease.DeclaredDead, Load: i.Load,
 	})
 	if err != nil {
 		return nil, &hereError{err}

@@ -13,7 +13,7 @@ const module = "github.com/weftsync/weft/"
 // A name that ends in a slash is the folder of the names that follow it on its line.
 var layers = []string{
 	"internal/ canvas flow histogram jsonequal jsonid near osfile pieces poll program rawtcp rollback roomkey usertext varint",
-	"internal/ filestore logfile redistest rolename storeserver yamlfile room/ budget journal protocol span trace",
+	"internal/ filestore logfile overload redistest rolename storeserver yamlfile room/ budget journal protocol span trace",
 	"internal/rules",
 	"internal/engine/ enginetest meta patch",
 	"internal/engine/ value",
@@ -22,7 +22,7 @@ var layers = []string{
 	"internal/engine/request",
 	"internal/engine/output",
 	"internal/engine internal/search",
-	"internal/ driver wal writebehind",
+	"internal/ driver pacing wal writebehind",
 	"room/history",
 	"room",
 	"internal/ filehttp roomfile schema1 room/ hosttest rulesfile webhook",

@@ -64,7 +64,11 @@ func Accept(ctx context.Context, o AcceptOptions) *Connection {
 	q := &queuedSocket{socket: o.Socket, bound: config.MaxQueueBytes}
 	ctx, cancel := context.WithTimeout(ctx, config.HandshakeTimeout)
 	c := &Connection{ready: make(chan struct{}), cancel: cancel}
-	c.client.init(newEntrance(&config), q, &c.tasks)
+	entrance := newEntrance(&config)
+	if o.Server != nil {
+		entrance.load = o.Server.load
+	}
+	c.client.init(entrance, q, &c.tasks)
 	q.client = c
 	accepted.add(&c.client)
 	if o.Server != nil {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/pacing"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -34,12 +36,13 @@ type entrance struct {
 	maxPending int // bytes
 	log        *slog.Logger
 	refusals   *refusalLog
-	rules      *rules.Rules // those of the rooms; may be nil
+	rules      *rules.Rules    // those of the rooms; may be nil
+	load       *overload.Gauge // may be nil
 }
 
 func newEntrance(c *Config) *entrance {
 	host, _ := driver.HostOf(c.Rooms)
-	return &entrance{c.Rooms, c.Authorizer, c.TokenGrace, c.MaxMessageBytes, c.Logger, &refusalLog{log: c.Logger, journal: c.Journal}, host.Rules}
+	return &entrance{c.Rooms, c.Authorizer, c.TokenGrace, c.MaxMessageBytes, c.Logger, &refusalLog{log: c.Logger, journal: c.Journal}, host.Rules, host.Load}
 }
 
 // client is the socket-independent half of a connection: it is authorized, joins its room, and
@@ -48,6 +51,7 @@ type client struct {
 	// fixed after construction
 	*entrance
 	greeting *greeting       // the socket
+	pacer    *pacing.Pacer   // between the session and the greeting
 	tasks    *sync.WaitGroup // its goroutines, including the expiry timer's
 	id       string          // session id
 	target   target          // fixed before the session exists
@@ -70,6 +74,7 @@ func (e *errAuthorization) Unwrap() error { return e.err }
 
 func (c *client) init(e *entrance, socket room.Socket, tasks *sync.WaitGroup) {
 	c.entrance, c.greeting, c.tasks, c.id = e, newGreeting(socket), tasks, room.NewSessionID()
+	c.pacer = &pacing.Pacer{Socket: c.greeting, Load: e.load, Tasks: tasks}
 }
 
 // authorize asks the authorizer for a grant. r is nil if the client is already connected.
@@ -101,7 +106,7 @@ func (c *client) enter(ctx context.Context, t admission, grant room.Grant) error
 	}
 	session, err := c.rooms.Connect(ctx, t.room, room.ConnectOptions{
 		ID:     c.id,
-		Socket: c.greeting,
+		Socket: c.pacer,
 		Client: t.client,
 		Grant:  grant,
 		OnTokenRefresh: func(r room.TokenRefresh) (room.Grant, error) {
@@ -158,7 +163,10 @@ func (c *client) receive(text []byte) {
 		return
 	}
 	c.greeting.said(text)
-	session.Receive(text)
+	c.pacer.Receive(session, text)
+	if c.module {
+		c.pacer.TellPace()
+	}
 }
 
 // leave removes the session from its room, or prevents it from being created. It reports whether
@@ -170,6 +178,7 @@ func (c *client) leave(why room.Cause) (first bool) {
 	session := c.session
 	c.stopExpiryLocked()
 	c.mu.Unlock()
+	c.pacer.Stop()
 	if session != nil {
 		if first && c.tracing() {
 			c.trace("a client has disconnected", session)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/weftsync/weft/internal/pacing"
 	"github.com/weftsync/weft/internal/rawtcp"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -42,10 +43,11 @@ type conn struct {
 
 	mu sync.Mutex
 	outbox
-	current     []byte        // the large frame being written, or nil
-	whenDrained chan struct{} // see drained; created lazily
-	leavesFor   room.Cause    // cause to leave with once the socket closes; empty: another cause, or already left
-	closing     bool          // the close frame is queued; nothing may follow it
+	moves       *pacing.Waiting // nil unless the socket is slow; see slow.go
+	current     []byte          // the large frame being written, or nil
+	whenDrained chan struct{}   // see drained; created lazily
+	leavesFor   room.Cause      // cause to leave with once the socket closes; empty: another cause, or already left
+	closing     bool            // the close frame is queued; nothing may follow it
 	isDrained   bool
 	abortReason uint8 // the closeReason passed to abort; 0: not aborted
 	deflates    bool  // fixed when the connection opens: permessage-deflate is in use
@@ -68,21 +70,10 @@ func (c *conn) Send(f protocol.Frame) {
 func (c *conn) enqueue(f protocol.Frame) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closing {
+	if c.queueLocked(f); c.closing {
 		return false
 	}
-	wire := f.Wire()
-	if !c.admit(wire, c.server.config.MaxQueueBytes) {
-		c.closeLocked(protocol.CloseSlowConsumer, closedSlow)
-		return false
-	}
-	if isLarge(wire) {
-		c.server.config.Budget.Hold(wire)
-	}
-	if f.Soft() {
-		return c.gatherLocked(soft)
-	}
-	return c.gatherLocked(normal)
+	return c.gatherLocked(c.urgencyOf(f))
 }
 
 // Close sends the queued frames and then the close frame. The connection ends when the peer replies
@@ -263,7 +254,7 @@ func (c *conn) pong(body []byte) {
 		return
 	}
 	// One pong answers all pings that arrive while it is queued.
-	c.answer = ws.MustCompileFrame(ws.NewPongFrame(body))
+	c.answer = new(ws.MustCompileFrame(ws.NewPongFrame(body)))
 	c.wakeLocked()
 }
 

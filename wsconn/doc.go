@@ -22,7 +22,8 @@
 // with something to write becomes the writer until the queue is empty, so an idle connection costs
 // one goroutine and no buffers. Under light load, every message is written immediately. As load
 // rises, messages are gathered for longer: the first one after a quiet spell goes out immediately,
-// and any that follow within a few milliseconds share one write.
+// and any that follow within a few milliseconds share one write. A server that falls behind also merges
+// cursor moves, and at last refuses new sockets.
 //
 // Each optimization here was measured on and off with `make bench`. Gathering more than halves the
 // CPU time per delivery in a busy room. Bypassing Go's scheduler for reads and writes saves two

@@ -18,13 +18,13 @@ import (
 // write.
 //
 // Gathering saves writes but adds latency, so the gathering time adapts to the load: see
-// [gatherTime].
+// [gatherer.current].
 type gatherer struct {
 	server  *Server
 	longest time.Duration // 0: nothing is gathered
 	slot    time.Duration
 
-	delay  atomic.Int64 // current gathering time
+	delay  atomic.Int64 // the gathering time for the current rate
 	frames atomic.Int64 // dequeued for writing in this window
 	window atomic.Int64 // window start, in nanoseconds since server start
 
@@ -75,8 +75,23 @@ func gatherTime(longest time.Duration, perSecond float64) time.Duration {
 	return time.Duration(float64(longest) * min(max(share, 0), 1))
 }
 
+// current returns the gathering time. A node that is behind gathers at any rate, and for longer.
+func (g *gatherer) current(u urgency) time.Duration {
+	forRate, level := time.Duration(g.delay.Load()), g.server.load.Level()
+	switch {
+	case g.longest == 0:
+		return 0
+	case u == normal:
+		return max(forRate, level.Gather)
+	}
+	return max(2*forRate, level.GatherPresence)
+}
+
+func (g *gatherer) isBehind() bool { return g.longest > 0 && g.server.load.Level().Gather > 0 }
+
 // count records frames that are about to be written.
 func (g *gatherer) count(frames int, now int64) {
+	g.server.load.Count(frames)
 	n := g.frames.Add(int64(frames))
 	began := g.window.Load()
 	took := time.Duration(now - began)
@@ -91,12 +106,12 @@ func (g *gatherer) count(frames int, now int64) {
 // last write. Counting from that write alone would leave a busy room's sockets spread over all
 // slots. The caller holds c.mu.
 func (g *gatherer) rest(c *conn, now int64, u urgency) time.Duration {
-	delay := time.Duration(g.delay.Load())
+	delay := g.current(u)
 	if delay == 0 {
 		return 0
 	}
 	slot := int64(g.slot)
-	every, last := int64(u)*int64(delay)/slot+1, c.began/slot
+	every, last := int64(delay)/slot+1, c.began/slot
 	turn := last + every - (last+int64(c.phase))%every
 	return time.Duration(turn*slot - now)
 }
@@ -105,7 +120,10 @@ func (g *gatherer) rest(c *conn, now int64, u urgency) time.Duration {
 // another frame is unlikely to follow. A busy one that has just missed its turn waits for the next
 // slot. The caller holds c.mu.
 func (g *gatherer) pause(c *conn, now int64, u urgency) time.Duration {
-	if now-c.began > 2*int64(u)*g.delay.Load() {
+	if u == idle {
+		return 2*idleWait - time.Duration(now)%idleWait // all sockets share the timer
+	}
+	if now-c.began > 2*int64(g.current(u)) {
 		return 0
 	}
 	return max(1, g.rest(c, now, u))

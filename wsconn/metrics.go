@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weftsync/weft/internal/histogram"
+	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/journal"
 )
@@ -77,7 +78,7 @@ type metrics struct {
 }
 
 // newMetrics makes the metrics and registers them, unless reg is nil.
-func newMetrics(reg prometheus.Registerer, remaining func() float64) (*metrics, error) {
+func newMetrics(reg prometheus.Registerer, remaining func() float64, load *overload.Gauge) (*metrics, error) {
 	var all []prometheus.Collector
 	counter := func(name, help string) prometheus.Counter {
 		c := prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
@@ -109,7 +110,7 @@ func newMetrics(reg prometheus.Registerer, remaining func() float64) (*metrics, 
 		m.limited[i] = limited.WithLabelValues(limitLabels[i])
 	}
 	left := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weft_drain_sockets_remaining", Help: "Sockets still open during shutdown; 0 before it."}, remaining)
-	all = append(all, m.joins, m.perWrite, m.connections, closes, refused, limited, left)
+	all = append(all, m.joins, m.perWrite, m.connections, closes, refused, limited, left, overloadMetric(load, overload.Node), overloadMetric(load, overload.Redis))
 	if reg == nil {
 		return m, nil
 	}
@@ -119,6 +120,18 @@ func newMetrics(reg prometheus.Registerer, remaining func() float64) (*metrics, 
 		}
 	}
 	return m, nil
+}
+
+func overloadMetric(load *overload.Gauge, cause overload.Cause) prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "weft_overloaded", ConstLabels: prometheus.Labels{"cause": string(cause)},
+		Help: "1 while the node is so far behind that users can tell, by cause: its own CPU (node), or Redis.",
+	}, func() float64 {
+		if load.Overloaded() == cause {
+			return 1
+		}
+		return 0
+	})
 }
 
 func (s *Server) countClose(r closeReason) {

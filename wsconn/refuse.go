@@ -28,7 +28,7 @@ const (
 	roomFull                            // the room is at its session limit
 	limited                             // over a limit, or the authorizer may grant access later
 	draining                            // the server is shutting down, or the room is moving
-	overloaded                          // too many connections, or they arrive too fast
+	overloaded                          // too many connections, they arrive too fast, or the server is far behind
 	authorizerDown                      // the authorizer failed, or took too long
 	refusalReasons
 )

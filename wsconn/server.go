@@ -14,6 +14,7 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
@@ -74,8 +75,8 @@ type Config struct {
 	MaxConnectionAge time.Duration
 	// GatherDelay is the time after a write during which frames for the same socket are gathered
 	// into the next write. That write may come a quarter later, and presence may wait twice as long.
-	// Nothing is gathered up to 20 000 frames per second server-wide; the full delay applies from
-	// 40 000. Default 4ms; a negative value turns gathering off.
+	// A server that keeps up gathers nothing up to 20 000 frames per second, and for the full delay from
+	// 40 000. One that is behind gathers at any rate, and for longer. Default 4ms; a negative value turns gathering off.
 	GatherDelay time.Duration
 	// PingInterval is how often a socket is pinged (default 25s). A socket that sends nothing
 	// within PongTimeout of a ping (default 10s) is closed.
@@ -132,6 +133,7 @@ type Server struct {
 	config      Config
 	metrics     *metrics
 	gatherer    *gatherer
+	load        *overload.Gauge // shared with the rooms, if they are in a cluster
 	largeWrites *flow.Semaphore // see writeInTurn
 	deflater    *deflater
 	entrance    *entrance
@@ -165,7 +167,7 @@ type Server struct {
 // passOverRate is shared by all sockets.
 const passOverRate = 32 << 20
 
-// NewServer returns a server, which runs a goroutine until [Server.Shutdown]. It fails if the
+// NewServer returns a server, which runs goroutines until [Server.Shutdown]. It fails if the
 // config is invalid or the metrics cannot be registered.
 func NewServer(c Config) (*Server, error) {
 	if err := c.Validate(); err != nil {
@@ -179,6 +181,8 @@ func NewServer(c Config) (*Server, error) {
 	}
 	s.entrance = newEntrance(&s.config)
 	s.fileFailures.Interval = time.Second
+	s.load = cmp.Or(s.entrance.load, new(overload.Gauge))
+	s.entrance.load = s.load
 	s.refused.notify = c.OnRefused
 	s.passedOver = rate.NewLimiter(passOverRate, passOverRate)
 	if c.AcceptRate > 0 {
@@ -188,7 +192,7 @@ func NewServer(c Config) (*Server, error) {
 	if s.proxies, err = parseProxies(c.TrustedProxies); err != nil {
 		return nil, err
 	}
-	if s.metrics, err = newMetrics(c.Registerer, s.remaining); err != nil {
+	if s.metrics, err = newMetrics(c.Registerer, s.remaining, s.load); err != nil {
 		return nil, err
 	}
 	if err := registerMemory(c.Registerer, c.Budget); err != nil {
@@ -198,7 +202,12 @@ func NewServer(c Config) (*Server, error) {
 	s.gatherer = newGatherer(s, s.config.GatherDelay)
 	s.largeWrites = flow.NewSemaphore(flow.HalfOfProcessors())
 	s.deflater = &deflater{budget: c.Budget, turns: flow.NewSemaphore(flow.HalfOfProcessors())}
-	s.pinger.Go(s.ping)
+	watching, stopWatching := context.WithCancel(context.Background()) // s.ctx ends before a drain does
+	s.pinger.Go(func() {
+		defer stopWatching()
+		s.ping()
+	})
+	s.pinger.Go(func() { s.load.Watch(watching, s.config.Logger) })
 	return s, nil
 }
 

@@ -91,6 +91,8 @@ func (s *Server) takeLocked(address netip.Addr) (*account, *refusal) {
 		return nil, &refusal{reason: overloaded, text: "server has reached its connection limit"}
 	case s.config.Budget.Full():
 		return nil, &refusal{reason: overloaded, text: "server has no memory left for new connections"}
+	case s.load.Refuses():
+		return nil, &refusal{reason: overloaded, text: "server is overloaded, and serves its open connections first"}
 	case s.arrivals != nil && !s.arrivals.Allow():
 		return nil, &refusal{reason: overloaded, text: "too many clients are connecting at once"}
 	}

@@ -3,6 +3,9 @@ package wsconn
 import (
 	"context"
 	"sync"
+	"time"
+
+	"github.com/weftsync/weft/room/protocol"
 )
 
 // outbox holds a socket's write queue and writer state. It is guarded by the conn's mu.
@@ -16,7 +19,7 @@ type outbox struct {
 	// large is the length of the one queued frame, if any, that is exempt from the bound. It lets a
 	// whole document far larger than the bound be sent, with edits queued behind it.
 	large     int
-	answer    []byte  // a pong to send before anything else
+	answer    *[]byte // a pong to send before anything else
 	slot      int64   // gatherer slot of the next flush; 0: none scheduled
 	patience  urgency // of the scheduled flush
 	phase     uint8   // fixed; see phaseOf
@@ -35,8 +38,8 @@ const (
 	pieceBytes = 64 << 10
 	// maxUnsent limits the unsent bytes that the kernel buffers for a peer whose window is full.
 	// Data in our queue is counted and gets a slow consumer closed; the kernel would otherwise hold
-	// megabytes per socket.
-	maxUnsent = 256 << 10
+	// megabytes per socket, and cursor moves that are in the kernel can no longer be merged.
+	maxUnsent = 32 << 10
 	// A frame larger than 1/largeShare of the bound does not count against it.
 	largeShare = 8
 	// keepQueue is the largest capacity, in frames, that an empty queue keeps.
@@ -100,7 +103,7 @@ func (o *outbox) drop() {
 func (o *outbox) take(buffer *[]byte, goesAlone func(frame []byte) bool) (data []byte, frames int) {
 	data = (*buffer)[:0]
 	if o.answer != nil {
-		data, frames = append(data, o.answer...), 1
+		data, frames = append(data, *o.answer...), 1
 		o.answer = nil
 	}
 	for ; o.head < len(o.queue); frames++ {
@@ -126,7 +129,21 @@ type urgency uint8
 const (
 	normal urgency = 1 + iota // for the gathering time
 	soft                      // for twice that: presence
+	idle                      // until another frame is written, or for idleWait: the ack of presence, on a node that is behind
 )
+
+// idleWait is the least time that an idle frame waits alone. No client waits for it, and it would take a write of its own.
+const idleWait = 100 * time.Millisecond
+
+func (c *conn) urgencyOf(f protocol.Frame) urgency {
+	switch {
+	case !f.Soft():
+		return normal
+	case protocol.IsAck(f) && c.server.gatherer.isBehind():
+		return idle
+	}
+	return soft
+}
 
 // wakeLocked ensures that the queue is flushed immediately.
 func (c *conn) wakeLocked() {
@@ -144,7 +161,7 @@ func (c *conn) gatherLocked(u urgency) (now bool) {
 	}
 	c.patience = u
 	g := c.server.gatherer
-	if g.delay.Load() == 0 {
+	if g.current(u) == 0 {
 		c.slot = atOnce
 		return true
 	}
@@ -212,7 +229,7 @@ func (c *conn) next(buffer *[]byte, begun bool) (data []byte, more bool) {
 		c.server.config.Budget.Drop(c.current)
 		c.current = nil
 	}
-	if c.empty() {
+	if c.queueMovesLocked(); c.empty() {
 		c.writing = false
 		if c.closing {
 			c.drainedLocked()

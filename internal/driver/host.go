@@ -15,6 +15,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/journal"
@@ -38,6 +39,8 @@ type Host struct {
 	Journal *journal.Journal
 	// CPU is the limit on the host's heavy computation, or nil.
 	CPU *flow.CPU
+	// Load is the gauge that a cluster's node shares with its socket server, or nil.
+	Load *overload.Gauge
 }
 
 type (

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"runtime"
 	"sync"
 	"syscall"
 	"unsafe"
@@ -114,19 +113,11 @@ func (op *rawOp) call(fd uintptr) (done bool) {
 	}
 }
 
-// muchBytes is the size at which a system call takes long enough to delay other goroutines.
-const muchBytes = 16 << 10
-
-// end returns the result and puts op back in the pool. It yields after a large transfer. Otherwise
-// a connection that is always readable or writable would hold a CPU for ten milliseconds, and ten
-// of them would stall everything for a tenth of a second.
+// end returns the result and puts op back in the pool.
 func (op *rawOp) end(err error) (int, error) {
 	n, errno := op.n, op.errno
 	op.b = nil
 	rawOps.Put(op)
-	if n >= muchBytes {
-		runtime.Gosched()
-	}
 	switch {
 	case err != nil:
 		return 0, err

@@ -8,6 +8,7 @@ package rawtcp
 
 import (
 	"net"
+	"runtime"
 	"syscall"
 )
 
@@ -17,12 +18,37 @@ type Conn struct {
 	raw syscall.RawConn // nil: use the Conn
 }
 
+// NewUnyielding is [New] for a connection that all clients wait for, and whose transfers are bounded. On an overloaded
+// node, each yield would put it behind every socket.
+func NewUnyielding(nc net.Conn) Conn {
+	c := New(nc)
+	if c.raw != nil {
+		c.raw = unyielding{c.raw}
+	}
+	return c
+}
+
+// unyielding marks a connection without making every Conn larger.
+type unyielding struct{ syscall.RawConn }
+
+// muchBytes is the size at which a system call takes long enough to delay other goroutines.
+const muchBytes = 16 << 10
+
+// yield passes a result on, and lets others run after a large transfer. Otherwise a connection that is always readable or
+// writable would hold a CPU for ten milliseconds, and ten of them would stall everything for a tenth of a second.
+func (c *Conn) yield(n int, err error) (int, error) {
+	if _, goesOn := c.raw.(unyielding); n >= muchBytes && !goesOn {
+		runtime.Gosched()
+	}
+	return n, err
+}
+
 // Read reads the available bytes, blocking if there are none.
 func (c *Conn) Read(b []byte) (int, error) {
 	if c.raw == nil {
 		return c.Conn.Read(b)
 	}
-	return rawRead(c.raw, b)
+	return c.yield(rawRead(c.raw, b))
 }
 
 // Write writes all of b.
@@ -40,7 +66,7 @@ func (c *Conn) WriteSome(b []byte) (int, error) {
 	if c.raw == nil {
 		return c.Conn.Write(b)
 	}
-	return rawWrite(c.raw, b, true)
+	return c.yield(rawWrite(c.raw, b, true))
 }
 
 // WriteNow writes as much of b as it can without blocking, which may be nothing. On error it
@@ -49,7 +75,7 @@ func (c *Conn) WriteNow(b []byte) int {
 	if c.raw == nil {
 		return 0
 	}
-	n, _ := rawWrite(c.raw, b, false)
+	n, _ := c.yield(rawWrite(c.raw, b, false))
 	return n
 }
 

@@ -295,7 +295,7 @@ func (x *Inbox) item(h *senderState, kind byte, data []byte) {
 			x.unreadable(err)
 			return
 		}
-		x.config.Edge.Receive(&b)
+		x.config.Edge.Receive(b)
 	case outReleased:
 		r := replog.Reader{Data: data}
 		if n, epoch := r.Uint(), r.Uint(); r.Err == nil && n < replog.Partitions {

@@ -1,9 +1,6 @@
 package delivery
 
-import (
-	"encoding/binary"
-	"slices"
-)
+import "encoding/binary"
 
 // Items for an edge wait in lanes, which take turns. Large items are split into parts, and hold up
 // only later items from the same partition.
@@ -98,6 +95,7 @@ func (q *outQueue) holds(lane int, upto uint64) bool {
 // makeLocked builds an entry from the items in a lane.
 func (o *Outbox) makeLocked(q *outQueue, lane int) (e outEntry) {
 	items := q.lanes[lane]
+	e.data = make([]byte, 0, entrySize(items))
 	n := 0
 	for n < len(items) && (n == 0 || len(e.data)+items[n].size() <= maxEntry) {
 		x := &items[n]
@@ -105,7 +103,6 @@ func (o *Outbox) makeLocked(q *outQueue, lane int) (e outEntry) {
 			break // its Hold may still be queued; nextLane has checked only the first item
 		}
 		if x.from == nil || !x.from.IsFenced() {
-			e.data = slices.Grow(e.data, 1+binary.MaxVarintLen32+x.size())
 			e.data = binary.AppendUvarint(append(e.data, x.kind), uint64(x.size()))
 			e.data = append(append(e.data, x.head...), x.data...)
 		}
@@ -125,12 +122,27 @@ func (o *Outbox) makeLocked(q *outQueue, lane int) (e outEntry) {
 	switch {
 	case n < len(items):
 		q.lanes[lane] = items[n:]
-	case cap(items) == 1: // without a backlog, items come and go one at a time
+	case cap(items) <= keptItems:
 		q.lanes[lane] = items[:0]
 	default:
 		q.lanes[lane] = nil
 	}
 	return e
+}
+
+// keptItems is the largest capacity that an empty lane keeps. It holds the outputs of one round of appends.
+const keptItems = 512
+
+// entrySize returns about how long an entry of the first items will be.
+func entrySize(items []outItem) (size int) {
+	const head = 4 // an item's kind and length
+	for n := range items {
+		if n > 0 && size+items[n].size() > maxEntry {
+			return min(size+head+items[n].size(), max(size, maxEntry+head))
+		}
+		size += head + items[n].size()
+	}
+	return size
 }
 
 // clearLocked drops the items that are not yet in an entry.

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"runtime"
 	"sync"
 	"time"
 
@@ -102,6 +103,9 @@ func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, received
 		case <-q.woken:
 		case <-q.soon.C:
 		}
+		if o.batches() {
+			runtime.Gosched() // the partitions that are ready add their outputs
+		}
 		if !o.env.Lease.Wait(ctx) || !o.write(l, q) {
 			return
 		}
@@ -168,6 +172,17 @@ const maxBrief = 16 << 10
 // brief reports whether the link's backlog is small enough for writeNow.
 func (q *outQueue) brief() bool {
 	return q.linked && q.next == len(q.entries) && q.waiting[laneSmall] <= maxBrief && q.waiting[laneLarge]+q.waiting[laneDiffs] == 0
+}
+
+func (o *Outbox) batches() bool { return o.env.Load.Level().Batch > 0 }
+
+// writeSoon is writeNow on a node that keeps up. Otherwise entries arrive in bursts, whose outputs can share a write.
+func (o *Outbox) writeSoon(q *outQueue) {
+	if o.batches() {
+		q.wake()
+	} else {
+		o.writeNow(q)
+	}
 }
 
 // writeNow writes newly queued items directly to the link if they are small, no other goroutine is

@@ -112,7 +112,7 @@ func newOutbox(l *nodeenv.Env, c Config, s *secret) *Outbox {
 // put sends an item to an edge, or queues it.
 func (o *Outbox) put(edge string, kind byte, from Owner, data []byte) {
 	if q := o.queue(edge, kind, from, data); q != nil {
-		o.writeNow(q)
+		o.writeSoon(q)
 	}
 }
 
@@ -208,7 +208,7 @@ func (o *Outbox) Send(edge string, from Owner, bundle []byte) { o.put(edge, outB
 // SendSoon is like Send, for a bundle that may wait for company; see [replog.PresenceWait].
 func (o *Outbox) SendSoon(edge string, from Owner, bundle []byte) {
 	if q := o.queue(edge, outBundle, from, bundle); q != nil && !o.postpone(q) {
-		o.writeNow(q)
+		o.writeSoon(q)
 	}
 }
 

@@ -28,6 +28,7 @@ type appender struct {
 	script redisx.Pipelined
 
 	laterTimer *time.Timer // fires when the partitions in later are due
+	overflowed bool        // the last round could not take everything; run owns it
 
 	mu    sync.Mutex
 	list  []*partition // partitions with something to append
@@ -109,6 +110,7 @@ func (a *appender) run(ctx context.Context) {
 		case <-a.kicked:
 		case <-a.laterTimer.C:
 		}
+		a.awaitTick(ctx)
 		a.begin()
 		round := a.take(ctx)
 		switch {
@@ -119,6 +121,23 @@ func (a *appender) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// awaitTick lets more items join the round, if the node is behind. Ticks follow the wall clock, so all nodes append
+// together, and the outputs for a room share their writes to links and sockets too. It does not wait if the last round left
+// items behind.
+func (a *appender) awaitTick(ctx context.Context) {
+	tick := a.edge.env.Load.Level().Batch
+	if tick > 0 && !a.overflowed {
+		flow.Sleep(ctx, min(tick, time.Until(a.began.Truncate(tick).Add(tick))), nil)
+	}
+}
+
+// roundSize grows with the node's own lag. A node that is short of CPU makes few round trips, and must not fall further
+// behind for that.
+func (a *appender) roundSize() int {
+	const step, mostSteps = 5 * time.Millisecond, 8
+	return maxRound * min(1+int(a.edge.env.Load.NodeLag()/step), mostSteps)
 }
 
 // appending is a batch in flight.
@@ -142,7 +161,9 @@ func (a *appender) take(ctx context.Context) (round []appending) {
 	list := a.list
 	a.list = nil
 	a.mu.Unlock()
-	space := maxRound
+	a.overflowed = false
+	whole := a.roundSize()
+	space := whole
 	takeOf := func(p *partition, most int, long bool) (taken bool) {
 		x, later := a.takeOf(ctx, p, most, long)
 		if x.b != nil {
@@ -151,7 +172,7 @@ func (a *appender) take(ctx context.Context) (round []appending) {
 		}
 		return !later
 	}
-	list = slices.DeleteFunc(list, func(p *partition) bool { return space > maxRound/4 && p.isShort(brief) && takeOf(p, brief, false) })
+	list = slices.DeleteFunc(list, func(p *partition) bool { return space > whole/4 && p.isShort(brief) && takeOf(p, brief, false) })
 	share, long := max(brief, space/max(1, len(list))), true
 	list = slices.DeleteFunc(list, func(p *partition) bool {
 		if len(round) > 0 && space < brief {
@@ -163,6 +184,7 @@ func (a *appender) take(ctx context.Context) (round []appending) {
 		return taken
 	})
 	if len(list) > 0 {
+		a.overflowed = true
 		a.mu.Lock()
 		a.list = append(list, a.list...)
 		a.mu.Unlock()
@@ -194,6 +216,7 @@ func (a *appender) takeOf(ctx context.Context, p *partition, most int, long bool
 	if p.dirty, p.full = b != nil, full && b == nil; b == nil {
 		return x, false
 	}
+	a.overflowed = a.overflowed || p.sender.HasMore()
 	b.Rules = rules.LoggedOf(a.edge.config.Rules)
 	data := replog.EncodeBatch(b, a.edge.config.Written())
 	return appending{p: p, b: b, data: data, redis: server, full: full, redialed: a.edge.env.Redialed(p.dials), unreported: p.unreported + len(data)}, false
@@ -210,7 +233,10 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		}
 		x.cmd = a.eval(ctx, pipe, x)
 	}
-	_, _ = pipe.Exec(ctx) // each command has its own error
+	began := time.Now()
+	if _, err := pipe.Exec(ctx); err == nil { // each command has its own error
+		a.edge.env.Load.Appended(time.Since(began))
+	}
 	var failure error
 	for n := range round {
 		x := &round[n]

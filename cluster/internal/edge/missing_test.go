@@ -37,7 +37,7 @@ func TestSlowEdgeMissesLargeUpdate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e.Receive(&got)
+		e.Receive(got)
 	}
 	if got := socket["large"].Recorded(); len(got) != 1 || got[0] != "closed: "+closeMissed.Reason {
 		t.Errorf("the room received %q", got)

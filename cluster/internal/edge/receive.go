@@ -37,7 +37,7 @@ func (e *Edge) crowdedLocked(p *partition) {
 	})
 }
 
-// Receive handles a bundle from an owner. It may return before the outputs reach the sockets.
+// Receive takes over a bundle from an owner, and frees it. It may return before the outputs reach the sockets.
 func (e *Edge) Receive(b *replog.Bundle) {
 	p := &e.partitions[b.Partition]
 	queue := p.crowd.Load()
@@ -52,6 +52,7 @@ func (e *Edge) Receive(b *replog.Bundle) {
 }
 
 func (e *Edge) take(p *partition, b *replog.Bundle) {
+	defer b.Free()
 	p.receiving.Lock()
 	defer p.receiving.Unlock()
 	p.mu.Lock()

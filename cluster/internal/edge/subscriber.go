@@ -31,6 +31,7 @@ type subscriber struct {
 	entered chan error
 	waiting atomic.Int64 // unconfirmed bytes
 	left    atomic.Bool
+	oldest  atomic.Int64 // when the first of unacked came; 0 if there is none
 
 	// guarded by partition.mu
 	joined   bool       // the session now receives the room's outputs
@@ -40,9 +41,7 @@ type subscriber struct {
 	// diffsDone is closed when no diff is awaited any more. It is nil unless the reader waits for that.
 	diffsDone chan struct{}
 
-	// unacked holds the arrival times of the messages awaiting an ack, in order, relative to the
-	// start of the incarnation. Presence-only messages are not measured and have 0.
-	unacked []time.Duration
+	unacked []arrival // the messages that await an ack, in order
 
 	// the message being processed
 	soft  bool // it contains only presence
@@ -50,6 +49,12 @@ type subscriber struct {
 	asks  bool // it asks for a correction
 	owed  bool // it has offline edits, whose correction the next one may get again
 	came  time.Duration
+}
+
+// arrival describes a message that awaits its ack.
+type arrival struct {
+	came time.Duration // since the start of the incarnation
+	soft bool
 }
 
 // held is a frame in a backlog, or the place of a diff that has not arrived.
@@ -210,9 +215,7 @@ func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 	s.acked = m.Kind == protocol.Patch && (m.HasPatches() || len(m.Correct.Patches) > 0)
 	s.asks = m.Kind == protocol.Patch && (len(m.Correct.Patches) > 0 || m.CorrectAll || s.owed)
 	s.owed = m.Kind == protocol.Reconnect && len(m.Document.Patches)+len(m.Correct.Patches) > 0
-	if s.came = 0; !s.soft {
-		s.came = came.Sub(s.edge.env.Start)
-	}
+	s.came = came.Sub(s.edge.env.Start)
 	return true
 }
 
@@ -277,10 +280,29 @@ func (s *subscriber) submit(it replog.Item) {
 	}
 	s.waiting.Add(int64(n))
 	if it.Kind == replog.ItemMessage && s.acked {
-		s.unacked = append(s.unacked, s.came)
+		s.setUnackedLocked(append(s.unacked, arrival{s.came, s.soft}))
 	}
 	s.addRoleLocked(&it)
 	s.edge.queue(s.partition, it)
+}
+
+func (s *subscriber) setUnackedLocked(list []arrival) {
+	s.unacked = list
+	if len(list) == 0 {
+		s.oldest.Store(0)
+	} else {
+		s.oldest.Store(int64(list[0].came))
+	}
+}
+
+// Unanswered returns the age of the oldest message without an ack. It tells the socket's pacer that the room's owner,
+// or its Redis, is slow.
+func (s *subscriber) Unanswered() time.Duration {
+	oldest := time.Duration(s.oldest.Load())
+	if oldest == 0 {
+		return 0
+	}
+	return time.Since(s.edge.env.Start) - oldest
 }
 
 // acknowledged records the ack for the oldest unacknowledged message. The partition must be locked.
@@ -288,16 +310,16 @@ func (s *subscriber) acknowledged(ack *replog.Output) {
 	if len(s.unacked) == 0 {
 		return
 	}
-	came := s.unacked[0]
-	s.unacked = s.unacked[1:]
-	if came == 0 {
+	message := s.unacked[0]
+	s.setUnackedLocked(s.unacked[1:])
+	if message.soft {
 		return
 	}
 	acks := s.edge.config.Counts.AcksForwarded
 	if s.edge.OwnerOf(s.partition.number) == s.edge.env.ID {
 		acks = s.edge.config.Counts.AcksLocal
 	}
-	took := time.Since(s.edge.env.Start) - came
+	took := time.Since(s.edge.env.Start) - message.came
 	nodeenv.Observe(acks, took)
 	s.edge.env.RecordAck(ack, took)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/room"
 )
 
@@ -30,11 +31,12 @@ type Config struct {
 	PeerPort      uint16 // port of the death watch
 	PeerAdvertise string // IP or IP:port; defaults to Advertise's IP and PeerPort
 	Logger        *slog.Logger
-	Rejoin        time.Duration // how often to look for others, zero: 10 s
-	Newest        int           // the newest version of shared formats that this node reads
-	Version       func() int    // format version of this node's metadata; nil: the newest
-	About         func() About  // details for operators; nil: none
-	DeclaredDead  func()        // called when another node reports this one declared dead; must not block
+	Rejoin        time.Duration   // how often to look for others, zero: 10 s
+	Newest        int             // the newest version of shared formats that this node reads
+	Version       func() int      // format version of this node's metadata; nil: the newest
+	About         func() About    // details for operators; nil: none
+	DeclaredDead  func()          // called when another node reports this one declared dead; must not block
+	Load          *overload.Gauge // may be nil
 
 	lookup lookupFunc // nil: the system's resolver
 }
@@ -132,7 +134,7 @@ func Join(ctx context.Context, c Config) (*Membership, error) {
 	if n := len(m.encode(Draining, room.NodeCordoned, math.MaxInt64)); n > memberlist.MetaMaxSize {
 		return nil, badField("NodeName", "is too long: a node's gossip metadata is limited to %d bytes, and this has %d", memberlist.MetaMaxSize, n)
 	}
-	m.memberlistLog = &logWriter{logger: c.Logger}
+	m.memberlistLog = &logWriter{logger: c.Logger, load: c.Load}
 	logger := log.New(m.memberlistLog, "", 0)
 	listening, err := bind(listen, logger)
 	if err != nil {

@@ -7,12 +7,15 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/weftsync/weft/internal/overload"
 )
 
 // transport wraps memberlist's transport. It closes outgoing connections when a context is done,
@@ -66,6 +69,7 @@ func bind(listen netip.AddrPort, logger *log.Logger) (*memberlist.NetTransport, 
 // a node that is cut off, or a stranger's packets, would cause thousands.
 type logWriter struct {
 	logger *slog.Logger
+	load   *overload.Gauge
 
 	mu     sync.Mutex
 	minute time.Time
@@ -75,14 +79,23 @@ type logWriter struct {
 func (g *logWriter) Write(line []byte) (int, error) {
 	text := bytes.TrimSpace(line)
 	level := slog.LevelDebug
-	if bytes.HasPrefix(text, []byte("[WARN]")) || bytes.HasPrefix(text, []byte("[ERR")) {
+	isWarning := bytes.HasPrefix(text, []byte("[WARN]")) || bytes.HasPrefix(text, []byte("[ERR"))
+	if isWarning && !g.explainedByLoad(text) {
 		level = g.warning()
 	}
 	if _, rest, ok := bytes.Cut(text, []byte("] ")); ok && text[0] == '[' {
 		text = rest
 	}
+	text = bytes.Replace(text, []byte("network may be misconfigured"), []byte("so that node is overloaded, or UDP is blocked"), 1)
 	g.logger.Log(context.Background(), level, "gossip: "+string(bytes.TrimPrefix(text, []byte("memberlist: "))))
 	return len(line), nil
+}
+
+var lateProbe = regexp.MustCompile(`probes failed|fallback (TCP )?ping|Refuting a suspect`)
+
+// explainedByLoad reports whether a line is about a late probe while this node is well behind, which has a warning of its own.
+func (g *logWriter) explainedByLoad(text []byte) bool {
+	return g.load.Level().Presence > 0 && lateProbe.Match(text)
 }
 
 func (g *logWriter) warning() slog.Level {

@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/room/span"
 )
 
@@ -26,8 +27,9 @@ type Env struct {
 	Trouble  *redishealth.Trouble
 	Lease    *lease.Lease
 	Headroom *redishealth.Headroom
-	CPU      *flow.CPU     // for all heavy computation
-	Spans    span.Recorder // nil if tracing is off
+	CPU      *flow.CPU       // for all heavy computation
+	Load     *overload.Gauge // may be nil
+	Spans    span.Recorder   // nil if tracing is off
 
 	// Ctx is canceled when the incarnation ends. Tasks then stop and are awaited.
 	Ctx   context.Context

@@ -190,6 +190,7 @@ func (p *partition) process(entries []logEntry) {
 		left = p.apply(e, &b) || left
 	}
 	p.out.emit()
+	p.env.Load.Count(len(entries))
 	if left {
 		p.out.diffs.dropAbandoned()
 	}

@@ -68,7 +68,7 @@ func steadyDialer(o *redis.UniversalOptions) func(context.Context, string, strin
 		if c, ok := tcp.(interface{ SetWriteBuffer(bytes int) error }); ok {
 			_ = c.SetWriteBuffer(sendBuffer) // without it, slow links get a little less time
 		}
-		return &steadyConn{Conn: rawtcp.New(conn), tcp: rawtcp.New(tcp), readStall: read, writeStall: write}, nil
+		return &steadyConn{Conn: rawtcp.NewUnyielding(conn), tcp: rawtcp.New(tcp), readStall: read, writeStall: write}, nil
 	}
 }
 

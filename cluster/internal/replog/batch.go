@@ -216,6 +216,7 @@ func ParseBatch(data []byte) (x Batch, err error) {
 	x.limits.MaxDocumentBytes, x.limits.MaxPresenceBytes, x.limits.MaxSessions = r.Int(), r.Int(), r.Int()
 	x.limits.TombstoneTTL = time.Duration(r.Int())
 	n := r.Uint()
+	x.Items = slices.Grow(x.Items, int(min(n, 16))) // n may be wrong
 	for i := uint64(0); i < n && r.Err == nil; i++ {
 		it := Item{Kind: ItemKind(r.Byte())}
 		if it.Kind == itemOffer && version >= format.Rules {

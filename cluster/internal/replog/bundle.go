@@ -134,11 +134,12 @@ func appendID(b []byte, id ID) []byte {
 }
 
 // ParseBundle decodes the result of EncodeBundle. The bundle does not retain data.
-func ParseBundle(data []byte) (x Bundle, err error) {
+func ParseBundle(data []byte) (*Bundle, error) {
 	version, data, err := format.Cut(data)
 	if err != nil {
-		return x, err
+		return nil, err
 	}
+	x := spareBundles.Get().(*Bundle)
 	r := Reader{Data: data}
 	x.Owner = string(r.Text())
 	partition := r.Uint()

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"math"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/format"
@@ -33,7 +34,7 @@ func TestBundleRoundTrip(t *testing.T) {
 	want := someBundle()
 	data := EncodeBundle(&want, format.Newest)
 	got, err := ParseBundle(data)
-	if err != nil || !reflect.DeepEqual(got, want) {
+	if err != nil || !reflect.DeepEqual(*got, want) {
 		t.Fatalf("%v\n got %+v\nwant %+v", err, got, want)
 	}
 	for n := range data {
@@ -55,8 +56,8 @@ func FuzzParseBundle(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, err := ParseBundle(EncodeBundle(&b, format.Newest))
-		if err != nil || !reflect.DeepEqual(again, b) {
+		again, err := ParseBundle(EncodeBundle(b, format.Newest))
+		if err != nil || !slices.Equal(EncodeBundle(again, format.Newest), EncodeBundle(b, format.Newest)) {
 			t.Errorf("%v: %+v, %+v", err, again, b)
 		}
 	})

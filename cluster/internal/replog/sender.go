@@ -141,6 +141,9 @@ func (s *Sender) makeBatch(items []Item) {
 // waits reports whether any item is not yet in a batch.
 func (s *Sender) waits() bool { return len(s.Waiting) > 0 || s.lines.Len() > 0 || len(s.last) > 0 }
 
+// HasMore reports whether anything is left to append after the batch that was just taken.
+func (s *Sender) HasMore() bool { return s.waits() || s.Next+1 < len(s.Batches) }
+
 // Appended records that a batch is in the log.
 func (s *Sender) Appended(b *Batch) {
 	s.under = false

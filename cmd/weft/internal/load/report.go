@@ -107,6 +107,9 @@ func (r Report) WriteText(w io.Writer) error {
 	if r.Sends > 0 {
 		line("sent", "%d patches, %d acked", r.Sends, r.Acks)
 		line("delivered", "%d of %d (%.2f %%)", r.Delivered, r.Expected, 100*r.DeliveredShare)
+		if r.Workload == Presence && r.Delivered < r.Expected {
+			line("", "Weft merges cursor moves in a crowded room or on a busy node, so fewer arrive than were sent")
+		}
 		line("throughput", "%.0f deliveries/s, %s/s", r.DeliveriesPerSecond, size(int64(r.BytesPerSecond)))
 	}
 	for _, l := range []struct {

@@ -210,7 +210,7 @@ func (o *Server) Table() Table {
 		}},
 		{"Timing", []*Setting{
 			{Name: "gather", Kind: Duration(&sockets.GatherDelay, 0), Default: "4ms",
-				Usage: "how long a busy node may hold further messages for a client, to send them in one write. The delay starts when the node sends 20,000 messages per second, and is full from 40,000; 0 turns it off"},
+				Usage: "how long a busy node may hold further messages for a client, to send them in one write. The delay starts when the node sends 20,000 messages per second, and is full from 40,000. A node that is behind gathers at any rate, and for longer; 0 turns both off"},
 			{Name: "ping-interval", Kind: Duration(&sockets.PingInterval, shortest), Default: "25s",
 				Usage: "time between two pings"},
 			{Name: "pong-timeout", Kind: Duration(&sockets.PongTimeout, shortest), Default: "10s",

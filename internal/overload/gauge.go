@@ -1,0 +1,137 @@
+// Package overload measures how far a node is behind, and decides how much less it does until it has caught up.
+//
+// The measure is lag: how long a ready socket waits for a CPU, or how long an append waits for Redis. A rate of
+// messages would not do, since the same rate is light for one machine and too much for another. Neither lag includes
+// a delay that the node adds on purpose, so doing less does not look like more load.
+package overload
+
+import (
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Cause is the part that does not keep up.
+type Cause string
+
+// The causes, as the log and the metric name them.
+const (
+	Node  Cause = "node"
+	Redis Cause = "redis"
+)
+
+// Gauge holds a node's lag. It is safe for concurrent use. The zero value is ready, and a nil Gauge is never behind.
+type Gauge struct {
+	level    atomic.Int32
+	messages atomic.Int64
+
+	mu        sync.Mutex
+	node      average
+	redis     average
+	round     time.Duration // the longest of the recent round trips to Redis
+	roundEnds time.Time     // when that round trip stops being recent
+	light     bool          // the node has too few messages to gain from batches or refusals
+	exhausted time.Duration // how long the node has been at its last level
+	report    report
+}
+
+// Level returns what the node does about its lag now.
+func (g *Gauge) Level() *Level {
+	if g == nil {
+		return &levels[0]
+	}
+	return &levels[g.level.Load()]
+}
+
+// NodeLag returns how long a ready socket waits for a CPU.
+func (g *Gauge) NodeLag() time.Duration {
+	if g == nil {
+		return 0
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.node.lag
+}
+
+// Count records messages that the node has handled.
+func (g *Gauge) Count(messages int) {
+	if g != nil {
+		g.messages.Add(int64(messages))
+	}
+}
+
+// Appended records how long a successful round trip to Redis took. An outage is not an overload.
+func (g *Gauge) Appended(took time.Duration) {
+	if g == nil {
+		return
+	}
+	now := time.Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if took >= g.round || now.After(g.roundEnds) {
+		g.round = took
+		g.roundEnds = now.Add(min(2*took, time.Second))
+	}
+}
+
+// distantRedis is the round trip that distance alone may explain.
+const distantRedis = 10 * time.Millisecond
+
+// Sample records how long a ready socket has just waited. elapsed is the time since the last sample.
+func (g *Gauge) Sample(waited, elapsed time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if time.Now().After(g.roundEnds) {
+		g.round = 0
+	}
+	g.node.add(waited, elapsed)
+	// Redis's reply waits for the node like any other input, and often for more than one read.
+	g.redis.add(max(0, g.round-3*g.node.lag-distantRedis)/2, elapsed)
+	_, lag := g.worstLocked()
+	level := levelFor(lag, int(g.level.Load()))
+	if g.light && !levels[level].Overloaded {
+		level = 0
+	}
+	g.level.Store(int32(level))
+	if g.exhausted += elapsed; level < len(levels)-1 || g.light {
+		g.exhausted = 0
+	}
+}
+
+// Refuses reports whether new sockets must be turned away, because the node has nothing else left to give up.
+func (g *Gauge) Refuses() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.exhausted >= time.Second
+}
+
+// worstLocked blames Redis only if the node itself is far less behind: a node that is short of CPU also reads replies late.
+func (g *Gauge) worstLocked() (Cause, time.Duration) {
+	if g.redis.lag > 5*g.node.lag {
+		return Redis, g.redis.lag
+	}
+	return Node, max(g.node.lag, g.redis.lag)
+}
+
+func (g *Gauge) reset() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.node = average{}
+	g.redis = average{}
+	g.exhausted = 0
+	g.level.Store(0)
+}
+
+// average is a moving average of a lag.
+type average struct{ lag time.Duration }
+
+// memory is the time in which a sample's weight falls to a third.
+const memory = 250 * time.Millisecond
+
+// add limits what one sample can do, since a single pause, as for a garbage collection, is no overload.
+func (a *average) add(sample, elapsed time.Duration) {
+	sample = min(sample, 3*a.lag+5*ms)
+	weight := 1 - math.Exp(-float64(min(elapsed, memory/2))/float64(memory))
+	a.lag += time.Duration(weight * float64(sample-a.lag))
+}

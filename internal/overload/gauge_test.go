@@ -1,0 +1,102 @@
+package overload
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// node feeds a gauge on a fake clock.
+type node struct {
+	Gauge
+	log strings.Builder
+}
+
+func (n *node) run(d, socketWait, redisRound time.Duration) {
+	for range d / samplePause {
+		time.Sleep(samplePause)
+		n.Appended(redisRound)
+		n.Sample(socketWait, samplePause)
+		n.review(samplePause, slog.New(slog.NewTextHandler(&n.log, nil)))
+	}
+}
+
+func TestGaugeNamesTheCause(t *testing.T) {
+	for _, c := range []struct {
+		name          string
+		socket, round time.Duration
+		cause         Cause
+		refuses       bool
+	}{
+		{"quiet", 10 * time.Microsecond, ms, "", false},
+		{"a distant Redis", 0, 9 * ms, "", false},
+		{"busy, but keeping up", 3 * ms, 10 * ms, "", false},
+		{"short of CPU", 30 * ms, 100 * ms, Node, false},
+		{"so short of CPU that Redis looks slow", 100 * ms, 600 * ms, Node, true},
+		{"a slow Redis", ms, 70 * ms, Redis, false},
+		{"a very slow Redis", ms, 400 * ms, Redis, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var n node
+				n.run(10*time.Second, c.socket, c.round)
+				if n.Overloaded() != c.cause || n.Refuses() != c.refuses {
+					t.Errorf("cause %q, refuses %v", n.Overloaded(), n.Refuses())
+				}
+				n.run(5*time.Second, 0, ms)
+				if *n.Level() != (Level{}) || n.Overloaded() != "" || n.Refuses() {
+					t.Errorf("after the load: %+v, cause %q", n.Level(), n.Overloaded())
+				}
+				log := n.log.String()
+				if c.cause == "" && log != "" || c.cause != "" && (strings.Count(log, "\n") != 2 || !strings.Contains(log, warnings[c.cause])) {
+					t.Errorf("want one warning and its end, or nothing without an overload:\n%s", log)
+				}
+			})
+		})
+	}
+}
+
+func TestOnePauseIsNoOverload(t *testing.T) {
+	var g Gauge
+	g.Appended(5 * time.Second)
+	if g.Sample(5*time.Second, 5*time.Second); g.Level().Presence > 0 || g.Refuses() {
+		t.Errorf("%+v", g.Level())
+	}
+}
+
+func TestNodeWithFewMessagesNeitherBatchesNorRefuses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := node{Gauge: Gauge{light: true}}
+		if n.run(5*time.Second, 3*ms, ms); *n.Level() != (Level{}) {
+			t.Errorf("%+v", n.Level())
+		}
+		if n.run(5*time.Second, time.Second, ms); n.Refuses() {
+			t.Error("it refuses sockets")
+		}
+	})
+}
+
+func TestWatchMeasuresOnlyWhileThereAreMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var g Gauge
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		go g.Watch(ctx, slog.New(slog.DiscardHandler))
+		for _, c := range []struct {
+			messages int
+			want     Cause
+		}{{0, ""}, {200, Redis}, {0, ""}} {
+			for range 50 {
+				g.Count(c.messages)
+				g.Appended(100 * ms)
+				time.Sleep(100 * ms)
+			}
+			if g.Overloaded() != c.want {
+				t.Errorf("with %d messages a round: cause %q", c.messages, g.Overloaded())
+			}
+		}
+	})
+}

@@ -1,0 +1,90 @@
+package overload
+
+import (
+	"log/slog"
+	"time"
+)
+
+// report is what the operator is told. It changes more slowly than the level.
+type report struct {
+	cause Cause // empty unless the node is overloaded
+	// behind grows while users can tell, and shrinks otherwise.
+	behind time.Duration
+	// blame grows while Redis is the slow part, and shrinks while the node is, so that a moment does not change the cause.
+	blame time.Duration
+	// warned is when each cause was last logged.
+	warned map[Cause]time.Time
+	open   bool // the log has a warning, but not yet its end
+}
+
+const (
+	// reportAfter is how long an overload lasts before it is reported, and how long it is reported afterwards.
+	reportAfter = time.Second
+	warnEvery   = time.Minute
+)
+
+var warnings = map[Cause]string{
+	Node:  "overloaded: this node is short of CPU, so cursors move less often; give it more CPU, or add nodes",
+	Redis: "overloaded: Redis answers slowly, so cursors move less often; check its CPU, disk and network, as more nodes will not help",
+}
+
+// Overloaded returns the cause of the node's overload, or "" if there is none.
+func (g *Gauge) Overloaded() Cause {
+	if g == nil {
+		return ""
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.report.cause
+}
+
+// review brings the report up to date. elapsed is the time since the last review.
+func (g *Gauge) review(elapsed time.Duration, log *slog.Logger) {
+	level := g.Level()
+	g.mu.Lock()
+	cause, lag := g.worstLocked()
+	warn, ended := g.report.update(level.Overloaded, cause, elapsed)
+	cause = g.report.cause
+	g.mu.Unlock()
+	if warn {
+		log.Warn(warnings[cause], "cause", cause, "lag", lag.Round(time.Millisecond), "refusing_sockets", g.Refuses())
+	}
+	if ended {
+		log.Info("the overload is over")
+	}
+}
+
+func (r *report) update(overloaded bool, cause Cause, elapsed time.Duration) (warn, ended bool) {
+	if !overloaded {
+		if r.behind = max(0, r.behind-elapsed); r.behind == 0 {
+			ended = r.open
+			*r = report{warned: r.warned}
+		}
+		return false, ended
+	}
+	cause = r.weigh(cause, elapsed)
+	if r.behind = min(r.behind+elapsed, reportAfter); r.behind < reportAfter {
+		return false, false
+	}
+	r.cause = cause
+	if time.Since(r.warned[cause]) < warnEvery {
+		return false, false
+	}
+	if r.warned == nil {
+		r.warned = map[Cause]time.Time{}
+	}
+	r.warned[cause], r.open = time.Now(), true
+	return true, false
+}
+
+func (r *report) weigh(cause Cause, elapsed time.Duration) Cause {
+	if cause == Redis {
+		r.blame = min(r.blame+elapsed, 2*reportAfter)
+	} else {
+		r.blame = max(r.blame-elapsed, -2*reportAfter)
+	}
+	if r.blame > 0 {
+		return Redis
+	}
+	return Node
+}

@@ -1,0 +1,99 @@
+package overload
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/weftsync/weft/internal/flow"
+)
+
+const (
+	// window is how long messages are counted before the node decides again whether to measure its lag.
+	window = 250 * time.Millisecond
+	// fewMessages is the rate per second, in and out, below which doing less cannot help, whatever slows the node down.
+	fewMessages = 100
+	// manyMessages is the rate from which a batch has several.
+	manyMessages = 1000
+	// samplePause is the mean time between two samples.
+	samplePause = 20 * time.Millisecond
+)
+
+// Watch measures the node's lag, and logs overloads, until ctx ends.
+func (g *Gauge) Watch(ctx context.Context, log *slog.Logger) {
+	p := newProbe()
+	defer p.close()
+	defer g.reset()
+	for busy := false; ctx.Err() == nil; {
+		began, before := time.Now(), g.messages.Load()
+		if busy {
+			g.sampleWindow(ctx, p)
+		} else {
+			g.reset()
+			flow.Every(ctx, window, nil)
+		}
+		rate := float64(g.messages.Load()-before) / max(window, time.Since(began)).Seconds()
+		busy = rate >= fewMessages
+		g.mu.Lock()
+		g.light = rate < manyMessages
+		g.mu.Unlock()
+		g.review(time.Since(began), log)
+	}
+}
+
+func (g *Gauge) sampleWindow(ctx context.Context, p probe) {
+	for end := time.Now().Add(window); time.Now().Before(end); {
+		began := time.Now()
+		pause := samplePause/2 + rand.N(samplePause) // a fixed pause could fall in step with the node's batches
+		if !flow.Sleep(ctx, pause, nil) {
+			return
+		}
+		late := max(0, time.Since(began)-pause-timerSlack)
+		g.Sample(late+p.wait(), time.Since(began))
+	}
+}
+
+// timerSlack is how late a timer may be on an idle machine.
+const timerSlack = 1200 * time.Microsecond
+
+// probe is a pipe that stands in for a socket. A timer alone would not show the lag: Go runs a timer's goroutine ahead
+// of the others, while unread sockets queue in the kernel.
+type probe struct{ from, to *os.File }
+
+func newProbe() probe {
+	from, to, _ := os.Pipe() // without a pipe, wait measures Go's own queue
+	return probe{from, to}
+}
+
+func (p probe) close() {
+	_ = p.from.Close()
+	_ = p.to.Close()
+}
+
+// wait makes the pipe readable, and returns how long it took until its reader ran.
+func (p probe) wait() time.Duration {
+	began := time.Now()
+	raw, err := p.from.SyscallConn()
+	if err != nil || p.from.SetReadDeadline(time.Time{}) != nil { // Go does not poll a pipe on Windows
+		runtime.Gosched()
+		return time.Since(began)
+	}
+	var one [1]byte
+	written := false
+	_ = raw.Read(func(uintptr) (done bool) { // it is called once before the wait, and once after
+		if written {
+			return true
+		}
+		_, err := p.to.Write(one[:])
+		written = err == nil
+		return !written
+	})
+	waited := time.Since(began)
+	if written {
+		_, _ = p.from.Read(one[:])
+	}
+	return waited
+}

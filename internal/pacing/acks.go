@@ -1,0 +1,63 @@
+package pacing
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// owedAcks remembers the moves that a room never saw. A merged move has the id of its last part, and the room's ack of
+// it stands for the earlier parts too. It is safe for concurrent use.
+type owedAcks struct {
+	count  atomic.Int32 // of the ids in groups
+	mu     sync.Mutex
+	groups [][][]byte // the ids of each merged move, in order
+}
+
+// mostOwed bounds the ids. That is three minutes of a moving cursor; after that, nothing is merged until acks arrive.
+const mostOwed = 4096
+
+func (o *owedAcks) isFull() bool { return o.count.Load() >= mostOwed }
+
+func (o *owedAcks) add(ids [][]byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.groups = append(o.groups, ids)
+	o.count.Add(int32(len(ids)))
+}
+
+// before returns the acks that must be sent ahead of a frame.
+func (o *owedAcks) before(f protocol.Frame) (acks []protocol.Frame) {
+	if o.count.Load() == 0 {
+		return nil
+	}
+	rest, isAck := bytes.CutPrefix(f.Text(), []byte(`{"type":"ack","messageId":`))
+	if !isAck || !f.Soft() {
+		return nil
+	}
+	const member = `,"timestamp":`
+	end := bytes.LastIndex(rest, []byte(member))                                        // an id may be any JSON
+	timestamp, _ := strconv.ParseInt(string(rest[end+len(member):len(rest)-1]), 10, 64) // the room wrote it
+	for _, id := range o.take(rest[:end]) {
+		acks = append(acks, protocol.Ack(id, timestamp).AsSoft())
+	}
+	return acks
+}
+
+// take returns the ids that precede last, if a merged move has that id.
+func (o *owedAcks) take(last []byte) [][]byte {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	at := slices.IndexFunc(o.groups, func(ids [][]byte) bool { return bytes.Equal(ids[len(ids)-1], last) })
+	if at < 0 {
+		return nil
+	}
+	ids := slices.Concat(o.groups[:at+1]...)
+	o.groups = slices.Delete(o.groups, 0, at+1)
+	o.count.Add(-int32(len(ids)))
+	return ids[:len(ids)-1]
+}

@@ -1,0 +1,86 @@
+// Package pacing merges cursor moves that would otherwise wait: on their way to a room ([Pacer]), and on their way to a
+// slow socket ([Waiting]). It also tells the browser module how often to send.
+//
+// A move is a short message that only sets fields of presence that exists already. Several moves have the same effect
+// as one with the latest value of each field. Everything else, such as an edit, a selection or a removal, is never
+// held back, and follows its sender's earlier moves. Rooms know nothing of this: a merged move is an ordinary message.
+package pacing
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// longestMove bounds a move, and the names and values of merged moves, in bytes.
+const longestMove = 1 << 10
+
+var parsers = sync.Pool{New: func() any { return protocol.NewParser(protocol.Limits{}) }}
+
+// withMove calls use if text is a move, from a client or from a room. The message is valid only during the call.
+func withMove(text []byte, use func(m *protocol.Message)) {
+	if len(text) > longestMove || bytes.Contains(text, []byte(`"documentPatches":[{`)) {
+		return
+	}
+	parser := parsers.Get().(*protocol.Parser)
+	defer parsers.Put(parser)
+	defer parser.Done()
+	if m, err := parser.Parse(text); err == nil && isMove(m) {
+		use(m)
+	}
+}
+
+func isMove(m *protocol.Message) bool {
+	if m.Kind != protocol.Patch || len(m.Document.Patches) > 0 || m.Presence.Deltas > 0 {
+		return false
+	}
+	sets := false
+	for _, entry := range patch.Entries(&m.Presence) {
+		// All clients share a singleton, so its order matters between clients too.
+		if patch.IsSingleton(entry.Key) || slices.ContainsFunc(entry.Fields, patch.IsExists) {
+			return false
+		}
+		sets = sets || len(entry.Fields) > 0
+	}
+	return sets
+}
+
+// merged is the latest value of each field that some moves have set. It owns its bytes.
+type merged struct {
+	entries protocol.ComponentPatches
+	size    int
+}
+
+func (x *merged) add(moves *protocol.List) {
+	for _, entry := range patch.Entries(moves) {
+		own := x.entry(entry.Key)
+		for _, f := range entry.Fields {
+			field := patch.FieldIn(own.Fields, f.Name)
+			if field == nil {
+				own.Fields = append(own.Fields, protocol.Field{Name: bytes.Clone(f.Name)})
+				field = &own.Fields[len(own.Fields)-1]
+				x.size += len(f.Name)
+			}
+			x.size += len(f.Value) - len(field.Value)
+			field.Value = append(field.Value[:0], f.Value...)
+		}
+	}
+}
+
+func (x *merged) entry(key []byte) *protocol.ComponentPatch {
+	at := slices.IndexFunc(x.entries, func(entry protocol.ComponentPatch) bool { return bytes.Equal(entry.Key, key) })
+	if at < 0 {
+		at = len(x.entries)
+		x.entries = append(x.entries, protocol.ComponentPatch{Key: bytes.Clone(key)})
+		x.size += len(key)
+	}
+	return &x.entries[at]
+}
+
+func (x *merged) isFull() bool { return x.size > longestMove }
+
+// list returns the JSON of a list with one patch.
+func (x *merged) list() []byte { return patch.Encode([]protocol.ComponentPatches{x.entries}) }

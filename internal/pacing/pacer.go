@@ -1,0 +1,205 @@
+package pacing
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// Session is where a client's messages go.
+type Session interface{ Receive(text []byte) }
+
+// remote is a [Session] whose room may be slow while this node is not.
+type remote interface {
+	// Unanswered returns the age of the oldest message that has no ack yet.
+	Unanswered() time.Duration
+}
+
+// Socket is where a room's messages go.
+type Socket interface {
+	Send(protocol.Frame)
+	Close(protocol.Close)
+	CloseGently(protocol.Close)
+}
+
+// Pacer stands between one socket and its session, in both directions. It is safe for concurrent use.
+type Pacer struct {
+	// These are fixed after construction.
+	Socket
+	Load  *overload.Gauge // may be nil
+	Tasks *sync.WaitGroup // waits for the timer
+
+	sessions atomic.Int32 // in the room
+	heard    atomic.Int32 // the presence messages of others since passedAt
+	owed     owedAcks
+
+	// order is held while the session receives a message, which may block. It guards the fields below.
+	order    sync.Mutex
+	held     *held
+	passedAt time.Time
+	movers   int // about how many cursors of the room are moving
+	spared   int // moves that came too soon, and passed anyway
+	told     pace
+	toldAt   time.Time
+
+	mu      sync.Mutex
+	timer   *time.Timer // passes the held moves on if no message follows
+	stopped bool
+}
+
+// held is the moves that wait for their turn.
+type held struct {
+	merged
+	ids [][]byte
+}
+
+const (
+	// slowAnswer is the wait for an ack from which further moves would only queue.
+	slowAnswer = 200 * time.Millisecond
+	// grace is how long due moves wait for the client's next move, which has a fresher position and saves a timer's run.
+	grace = 50 * time.Millisecond
+	// tellEvery is the least time between two pace messages.
+	tellEvery = 500 * time.Millisecond
+	// fewMoves is how many moves may come too soon before any is held. A session that sends so few is no moving cursor.
+	fewMoves = 10
+	// mostMerged and longestID bound the ids of one merged move.
+	mostMerged = 64
+	longestID  = 80
+)
+
+// Receive passes a client's message to its session, now or as part of a later one. It does not retain text.
+func (p *Pacer) Receive(s Session, text []byte) {
+	p.Load.Count(1)
+	p.order.Lock()
+	defer p.order.Unlock()
+	wait := p.interval(s) - time.Since(p.passedAt)
+	if (wait > 0 || p.held != nil) && p.hold(text) {
+		if wait <= 0 || p.held.isFull() || len(p.held.ids) == mostMerged {
+			p.release(s)
+		} else if len(p.held.ids) == 1 {
+			p.releaseAfter(s, wait+grace)
+		}
+		return
+	}
+	p.release(s)
+	if wait <= 0 {
+		p.beginInterval()
+	}
+	s.Receive(text)
+}
+
+// interval returns the least time between two of the session's moves.
+func (p *Pacer) interval(s Session) time.Duration {
+	if far, ok := s.(remote); ok && far.Unanswered() > slowAnswer {
+		return overload.SlowestPresence
+	}
+	return max(p.Load.Level().Presence, forCrowd(p.movers))
+}
+
+// beginInterval also counts the moving cursors: each is heard about once in an interval. So a presenter's cursor stays
+// smooth in front of any audience.
+func (p *Pacer) beginInterval() {
+	p.passedAt = time.Now()
+	p.movers = int(min(p.heard.Swap(0)+1, p.sessions.Load()))
+}
+
+// hold merges a message into the held moves, and reports whether it could.
+func (p *Pacer) hold(text []byte) (isHeld bool) {
+	withMove(text, func(m *protocol.Message) {
+		if m.ID == nil || len(m.ID) > longestID || p.owed.isFull() {
+			return
+		}
+		if p.spared < fewMoves {
+			p.spared++
+			return
+		}
+		if p.held == nil {
+			p.held = new(held)
+		}
+		p.held.add(&m.Presence)
+		p.held.ids = append(p.held.ids, bytes.Clone(m.ID))
+		isHeld = true
+	})
+	return isHeld
+}
+
+// release passes the held moves on as one message.
+func (p *Pacer) release(s Session) {
+	h := p.held
+	if h == nil {
+		return
+	}
+	p.held = nil
+	p.mu.Lock()
+	p.stopTimerLocked()
+	p.mu.Unlock()
+	if len(h.ids) > 1 {
+		p.owed.add(h.ids)
+	}
+	p.beginInterval()
+	id := h.ids[len(h.ids)-1]
+	s.Receive(slices.Concat([]byte(`{"type":"patch","messageId":`), id, []byte(`,"ephemeralPatches":`), h.list(), []byte("}")))
+}
+
+func (p *Pacer) releaseAfter(s Session, d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.stopped {
+		return
+	}
+	p.Tasks.Add(1)
+	p.timer = time.AfterFunc(d, func() {
+		defer p.Tasks.Done()
+		p.order.Lock()
+		defer p.order.Unlock()
+		p.release(s)
+	})
+}
+
+func (p *Pacer) stopTimerLocked() {
+	if p.timer != nil && p.timer.Stop() {
+		p.Tasks.Done()
+	}
+	p.timer = nil
+}
+
+// Stop is called when the session leaves. Its presence goes with it, so held moves no longer matter.
+func (p *Pacer) Stop() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stopped = true
+	p.stopTimerLocked()
+}
+
+// TellPace tells the browser module how often to send, if that has changed. Only a page that sends needs to know.
+func (p *Pacer) TellPace() {
+	now := paceFor(p.Load.Level(), int(p.sessions.Load()))
+	p.order.Lock()
+	defer p.order.Unlock()
+	if now != p.told && time.Since(p.toldAt) >= tellEvery {
+		p.told, p.toldAt = now, time.Now()
+		p.Socket.Send(now.frame().AsSoft())
+	}
+}
+
+// Send passes a room's message to the socket, after the acks that it stands for.
+func (p *Pacer) Send(f protocol.Frame) {
+	switch text := f.Text(); {
+	case f.Soft() && f.HasPresence():
+		p.heard.Add(1)
+	case f.IsClientCount():
+		count, _ := strconv.ParseInt(string(text[bytes.LastIndexByte(text, ':')+1:len(text)-1]), 10, 32) // the room wrote it
+		p.sessions.Store(int32(count))
+	default:
+		for _, ack := range p.owed.before(f) {
+			p.Socket.Send(ack)
+		}
+	}
+	p.Socket.Send(f)
+}

@@ -1,0 +1,83 @@
+package pacing
+
+import (
+	"bytes"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// Waiting holds the latest state of the other clients' cursors while a socket cannot be written to. The zero value is
+// ready. It is not safe for concurrent use.
+type Waiting struct {
+	bySender map[string]*merged // by client id, as JSON
+	size     int
+}
+
+// mostWaiting bounds the bytes that one socket's merged moves may have. Further moves are queued like other frames.
+const mostWaiting = 64 << 10
+
+// Add keeps f if it is a move. Otherwise it calls queue with the moves that must precede f, and then with f.
+func (w *Waiting) Add(f protocol.Frame, queue func(protocol.Frame)) {
+	sender, isPatch := senderOf(f)
+	switch {
+	case !isPatch:
+	case string(sender) == `""`: // the room's own account of presence supersedes all earlier moves
+		w.Flush(queue)
+	case w.keep(sender, f):
+		return
+	default:
+		w.flushOf(string(sender), queue)
+	}
+	queue(f)
+}
+
+func (w *Waiting) keep(sender []byte, f protocol.Frame) (kept bool) {
+	moves := w.bySender[string(sender)]
+	if !f.Soft() || moves == nil && w.size > mostWaiting || moves != nil && moves.isFull() {
+		return false
+	}
+	withMove(f.Text(), func(m *protocol.Message) {
+		if w.bySender == nil {
+			w.bySender = map[string]*merged{}
+		}
+		if moves == nil {
+			moves = new(merged)
+			w.bySender[string(sender)] = moves
+			w.size += len(sender)
+		}
+		w.size -= moves.size
+		moves.add(&m.Presence)
+		w.size += moves.size
+		kept = true
+	})
+	return kept
+}
+
+// Flush calls queue with one move for each sender.
+func (w *Waiting) Flush(queue func(protocol.Frame)) {
+	for sender := range w.bySender {
+		w.flushOf(sender, queue)
+	}
+}
+
+func (w *Waiting) flushOf(sender string, queue func(protocol.Frame)) {
+	if moves := w.bySender[sender]; moves != nil {
+		delete(w.bySender, sender)
+		w.size -= len(sender) + moves.size
+		queue(protocol.Broadcast([]byte(sender), nil, moves.list(), 0))
+	}
+}
+
+// senderOf returns the client id of a room's patch, as JSON.
+func senderOf(f protocol.Frame) (sender []byte, isPatch bool) {
+	rest, isPatch := bytes.CutPrefix(f.Text(), []byte(`{"type":"patch","clientId":`))
+	for end := 1; isPatch && end < len(rest); end++ {
+		switch rest[end] {
+		case '\\':
+			end++
+		case '"':
+			return rest[:end+1], true
+		}
+	}
+	return nil, false
+}

@@ -1,0 +1,84 @@
+package wsconn_test
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/wsconn"
+)
+
+func cursorAt(x int) string { return fmt.Sprintf(`[{"a/user":{"x":%d}}]`, x) }
+
+func TestSlowSocketGetsEditsAndTheLatestCursor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rooms := newLobby()
+		client := plug(t, newServer(t, wsconn.Config{Rooms: rooms, MaxQueueBytes: 4 << 10}), who)
+		defer client.Conn.Close()
+		g := next(t, rooms.guests)
+		const unread = `{"type":"synced","timestamp":0}`
+		g.send(unread)
+		time.Sleep(time.Second)
+		var last protocol.Frame
+		for x := range 10_000 {
+			last = protocol.Broadcast([]byte(`"a"`), nil, []byte(cursorAt(x)), 0)
+			g.Socket.Send(last)
+		}
+		edit := protocol.Broadcast([]byte(`"b"`), []byte(`[{}]`), nil, 1)
+		g.Socket.Send(edit)
+		client.expect(unread, string(edit.Text()), string(last.Text()))
+	})
+}
+
+// loadedLobby shares a gauge with its server, as a cluster's node does.
+type loadedLobby struct {
+	*lobby
+	driver.Driven
+}
+
+func TestOverloadedServerPacesItsSocketsAndRefusesNewOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		load := new(overload.Gauge)
+		rooms := loadedLobby{newLobby(), driver.NewDriven(func() driver.Host { return driver.Host{Load: load} })}
+		server := newServer(t, wsconn.Config{Rooms: rooms})
+		client := plug(t, server, who+"&weft=1")
+		defer client.Conn.Close()
+		g := next(t, rooms.guests)
+		synctest.Wait()
+		for range 100 {
+			load.Sample(time.Second, time.Second)
+		}
+
+		near, _ := net.Pipe()
+		answer := httptest.NewRecorder()
+		server.ServeHTTP(&hijacker{ResponseRecorder: answer, conn: near}, upgradeRequest(who))
+		if answer.Code != http.StatusServiceUnavailable || answer.Header().Get("Weft-Reason") != "overloaded" {
+			t.Errorf("a new socket got %d %q", answer.Code, answer.Body)
+		}
+
+		move := func(x int) string {
+			return fmt.Sprintf(`{"type":"patch","messageId":"%d","ephemeralPatches":%s}`, x, cursorAt(x))
+		}
+		for range 10 { // a few moves are never merged
+			client.send(move(0))
+			g.expect(t, move(0))
+		}
+		for x := range 3 {
+			client.send(move(x))
+		}
+		g.expect(t, move(0), move(2))
+		g.Socket.Send(protocol.Ack([]byte(`"2"`), 0).AsSoft())
+		client.expect(`{"type":"pace","presence":355,"edits":200}`,
+			`{"type":"ack","messageId":"1","timestamp":0}`, `{"type":"ack","messageId":"2","timestamp":0}`)
+
+		time.Sleep(time.Second) // without messages, the overload ends
+		plug(t, server, who).Conn.Close()
+	})
+}
