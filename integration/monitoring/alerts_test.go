@@ -2,6 +2,7 @@ package monitoring
 
 import (
 	"bytes"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -98,6 +99,9 @@ var (
 		`weft_cluster_peers_unreachable{pod="a"}`:                   "0x200",
 		`weft_room_panics_total{pod="a"}`:                           "3x200",
 
+		`weft_overloaded{pod="a", cause="node"}`:  "0x177 1 1 0x20", // one burst
+		`weft_overloaded{pod="a", cause="redis"}`: "0x200",
+
 		`weft_rule_violations_total{pod="a", rule="type"}`:        "0x172 900x27", // one burst
 		`weft_rule_violations_total{pod="a", rule="oldestBuild"}`: "0+60x200",
 		`weft_rule_violations_total{pod="a", rule="role"}`:        "0+60x200",
@@ -122,6 +126,8 @@ var (
 		"WeftAcksSlow":          {map[string]string{`weft_ack_seconds_bucket{pod="a", path="local", le="0.5"}`: "0+590x200"}, byAll},
 		"WeftClientsRefused": {map[string]string{`weft_upgrades_refused_total{pod="a", reason="overloaded"}`: "0+60x200"},
 			map[string]string{"namespace": "rooms", "reason": "overloaded"}},
+		"WeftOverloaded": {map[string]string{`weft_overloaded{pod="a", cause="redis"}`: "0x169" + strings.Repeat(" 1 0", 15)},
+			map[string]string{"namespace": "rooms", "pod": "a", "cause": "redis"}},
 		"WeftRulesBroken": {map[string]string{`weft_rule_violations_total{pod="a", rule="type"}`: "0x150 0+1x49"},
 			map[string]string{"namespace": "rooms", "rule": "type"}},
 		"WeftReconnects":      {map[string]string{`weft_connections_accepted_total{pod="a"}`: "0+120x160 20000+1200x40"}, byAll},
@@ -165,10 +171,12 @@ func caseOf(firing string, rules []rule, bad trouble) map[string]any {
 		x := map[string]any{"eval_time": "3h", "alertname": r.Alert}
 		if r.Alert == firing {
 			labels := map[string]string{"severity": r.Labels["severity"]}
+			annotations := maps.Clone(r.Annotations)
 			for name, value := range bad.labels {
+				annotations["summary"] = strings.ReplaceAll(annotations["summary"], "{{ $labels."+name+" }}", value)
 				labels[name] = value
 			}
-			x["exp_alerts"] = []any{map[string]any{"exp_labels": labels, "exp_annotations": r.Annotations}}
+			x["exp_alerts"] = []any{map[string]any{"exp_labels": labels, "exp_annotations": annotations}}
 		}
 		expected = append(expected, x)
 	}

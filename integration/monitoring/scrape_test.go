@@ -182,7 +182,7 @@ func TestDashboardAndFaults(t *testing.T) {
 		for _, q := range panel.Targets {
 			poll.Within(t, patience, fmt.Sprintf("%s: %s", panel.Title, q.Expr), func() bool {
 				found, number := p.finds(t, q.Expr)
-				return number || found && n >= 6 // later panels show events that may not have occurred
+				return number || found && n >= 7 // later panels show events that may not have occurred
 			})
 		}
 	}

@@ -78,6 +78,15 @@
   annotations:
     summary: 'The recorded changes of a room do not add up to its next snapshot, so some earlier moments may be wrong.'
     runbook_url: '{{ .runbook }}#wefthistorymismatch'
+- alert: WeftOverloaded
+  # A node at its limit goes in and out of overload, so the share of time counts.
+  expr: max by (namespace, pod, cause) (avg_over_time(weft_overloaded{ {{ .ours }} }[3m])) > 0.25
+  for: 5m
+  labels:
+    severity: warning
+  annotations:
+    summary: 'A Weft node is overloaded (cause: {{ "{{ $labels.cause }}" }}). Cursors move less often, and new clients may be refused.'
+    runbook_url: '{{ .runbook }}#weftoverloaded'
 - alert: WeftAcksSlow
   expr: histogram_quantile(0.99, sum by (namespace, le) (rate(weft_ack_seconds_bucket{ {{ .ours }} }[5m]))) > 1
   for: 5m

@@ -165,16 +165,9 @@ func (o *doctorOptions) readArchive(ctx context.Context) (name string, err error
 // ready queries the server's /readyz, or the API on an address that serves nothing else, such as
 // --api-listen or a host name that the server does not know.
 func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, err error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(o.server.URL, "/")+"/readyz?verbose", nil)
+	response, err := o.get(ctx, "/readyz?verbose")
 	if err != nil {
-		return false, nil, errors.New("the URL is invalid")
-	}
-	if o.server.Key != "" { // with one port, the details need a key
-		r.Header.Set("Authorization", "Bearer "+o.server.Key)
-	}
-	response, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return false, nil, errors.New("the server does not answer")
+		return false, nil, err
 	}
 	defer response.Body.Close()
 	if response.StatusCode == http.StatusNotFound || response.StatusCode == http.StatusMisdirectedRequest {
@@ -185,7 +178,23 @@ func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, 
 			notes = append(notes, line)
 		}
 	}
-	return response.StatusCode == http.StatusOK, notes, nil
+	return response.StatusCode == http.StatusOK, append(notes, o.overloads(ctx)...), nil
+}
+
+// get requests a path at the server's admin address.
+func (o *doctorOptions) get(ctx context.Context, path string) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(o.server.URL, "/")+path, nil)
+	if err != nil {
+		return nil, errors.New("the URL is invalid")
+	}
+	if o.server.Key != "" { // with one port, the details need a key
+		r.Header.Set("Authorization", "Bearer "+o.server.Key)
+	}
+	response, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return nil, errors.New("the server does not answer")
+	}
+	return response, nil
 }
 
 // anyActive asks the API whether any node accepts new clients, and lists the nodes that do not, and

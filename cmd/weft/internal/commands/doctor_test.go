@@ -192,3 +192,22 @@ func TestDoctorSaysWhatItSkipped(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestDoctorNamesTheCauseOfAnOverload(t *testing.T) {
+	t.Parallel()
+	s := weft.Start(t, nil, "--dev", "--store", "memory")
+	_, healthy, _ := clitest.Get(t, s.Admin, "/metrics")
+	for cause, want := range map[string]string{"node": "short of CPU", "redis": "Redis answers slowly", "none": ""} {
+		series := `weft_overloaded{cause="` + cause + `"} `
+		pages := map[string]string{"/readyz": "ok", "/metrics": strings.Replace(healthy, series+"0", series+"1", 1)}
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.WriteString(w, pages[r.URL.Path])
+		}))
+		t.Cleanup(node.Close)
+		code, out, _ := weft.Run(t, nil, "doctor", "--api-url", node.URL)
+		warns := code == 1 && strings.Contains(out, "overloaded")
+		if warns != (want != "") || !strings.Contains(out, want) {
+			t.Errorf("cause %s: status %d\n%s", cause, code, out)
+		}
+	}
+}
