@@ -43,11 +43,9 @@ func TestEditor(t *testing.T) {
 	_, port, _ := net.SplitHostPort(backend)
 	const apiKey, webhookSecret = "the-key-of-the-example-backend", "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr"
 	archive := url.URL{Scheme: "file", Path: t.TempDir()}
-	if out, err := exec.CommandContext(t.Context(), weft, "archive", "init", "--archive-url", archive.String()).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	archiveCommand(t, "init", archive.String())
 	cluster, err := local.Start(t.Context(), local.Config{Weft: weft, Dir: t.TempDir(), Nodes: 2, Log: t.Output(), Args: []string{
-		"--auth-jwt-secret-file", fileWith(t, secret), "--archive-url", archive.String(), "--rules-file", "../docs/examples/editor/rules.yaml",
+		"--auth-jwt-secret-file", fileWith(t, secret), "--archive-url", archive.String(), "--files", "--rules-file", "../docs/examples/editor/rules.yaml",
 		"--api-keys-file", fileWith(t, fmt.Sprintf("- {id: backend, sha256: '%x', scopes: ['rooms:read', 'rooms:write', sessions]}", sha256.Sum256([]byte(apiKey)))),
 		"--webhook-url", "http://" + backend + "/webhook", "--webhook-secret-file", fileWith(t, webhookSecret), "--webhook-allow-private", "--webhook-interval", "1s",
 	}})
@@ -60,7 +58,7 @@ func TestEditor(t *testing.T) {
 	setup, err := json.Marshal(map[string]any{
 		"control": control.URL, "port": port,
 		"env": map[string]string{
-			"API_URL": "http://" + cluster.Nodes[0].Admin, "API_KEY": apiKey, "JWT_SECRET": secret, "WEBHOOK_SECRET": webhookSecret, "IMAGE_DIR": t.TempDir(),
+			"API_URL": "http://" + cluster.Nodes[0].Admin, "API_KEY": apiKey, "JWT_SECRET": secret, "WEBHOOK_SECRET": webhookSecret,
 			"BOARDS_FILE": filepath.Join(t.TempDir(), "boards.json"),
 		},
 		"urls": []string{"ws://" + cluster.Nodes[0].Addr, "ws://" + cluster.Nodes[1].Addr},

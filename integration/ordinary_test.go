@@ -17,8 +17,18 @@ import (
 
 // TestOrdinaryUse runs the tests of editor/src/ordinary: real editors with the browser module, on three nodes.
 func TestOrdinaryUse(t *testing.T) {
-	local.Need(t, "redis-server")
-	env := []string{"CHROMIUM=" + chromium(t), "FIREFOX=" + local.Need(t, "firefox-esr", "firefox")}
+	buildOrdinary(t)
+	archive := t.TempDir()
+	archiveCommand(t, "init", archive)
+	setup := startOrdinary(t, archive, "--max-file-bytes", "2097152")
+	firefox := "FIREFOX=" + local.Need(t, "firefox-esr", "firefox")
+	for _, name := range []string{"editing", "keeping", "images", "sequences"} {
+		t.Run(name, func(t *testing.T) { runOrdinary(t, name, setup, firefox) })
+	}
+}
+
+func buildOrdinary(t *testing.T) {
+	t.Helper()
 	build := exec.CommandContext(t.Context(), "npm", "--prefix", "editor", "run", "--silent", "build:ordinary")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("the tests cannot be built; `make test-deps` installs their packages: %v\n%s", err, out)
@@ -26,13 +36,19 @@ func TestOrdinaryUse(t *testing.T) {
 	if err := os.MkdirAll("screenshots", 0o750); err != nil {
 		t.Fatal(err)
 	}
-	cluster, err := local.Start(t.Context(), local.Config{Weft: need(t, weftBinary), Dir: t.TempDir(), Log: t.Output(), Args: []string{
-		"--auth-jwt-secret-file", fileWith(t, secret), "--rules-file", fileWith(t, "extends: woven-canvas"),
-	}})
+}
+
+// startOrdinary runs three nodes until the test ends, and returns the variable that describes them to site.ts.
+func startOrdinary(t *testing.T, archive string, args ...string) string {
+	t.Helper()
+	local.Need(t, "redis-server")
+	cluster, err := local.Start(t.Context(), local.Config{Weft: need(t, weftBinary), Dir: t.TempDir(), Log: t.Output(), Args: append([]string{
+		"--auth-jwt-secret-file", fileWith(t, secret), "--rules-file", fileWith(t, "extends: woven-canvas"), "--archive-url", archive, "--files",
+	}, args...)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer cluster.Close()
+	t.Cleanup(cluster.Close)
 
 	var ports []uint16
 	controls := http.NewServeMux()
@@ -42,20 +58,30 @@ func TestOrdinaryUse(t *testing.T) {
 		controls.Handle(prefix+"/", http.StripPrefix(prefix, nodeControl(node)))
 	}
 	control := httptest.NewServer(controls)
-	defer control.Close()
+	t.Cleanup(control.Close)
 	setup, err := json.Marshal(map[string]any{"control": control.URL, "ports": ports, "api": "http://" + cluster.Nodes[0].Admin, "secret": secret})
 	if err != nil {
 		t.Fatal(err)
 	}
-	env = append(env, "WEFT_SETUP="+string(setup))
+	return "WEFT_SETUP=" + string(setup)
+}
+
+// runOrdinary runs one file of tests.
+func runOrdinary(t *testing.T, name string, env ...string) {
+	t.Helper()
 	limit := time.Hour
 	if deadline, ok := t.Deadline(); ok {
 		limit = time.Until(deadline) * 3 / 4
 	}
-	for _, name := range []string{"editing", "keeping", "sequences"} {
-		t.Run(name, func(t *testing.T) {
-			runNode(t, limit, env, "--test", "--test-force-exit", "--test-reporter", "spec", "../editor/dist/ordinary/"+name+".test.js")
-		})
+	runNode(t, limit, append(env, "CHROMIUM="+chromium(t)), "--test", "--test-force-exit", "--test-reporter", "spec", "../editor/dist/ordinary/"+name+".test.js")
+}
+
+// archiveCommand runs a command of `weft archive`, which must succeed.
+func archiveCommand(t *testing.T, name, archive string, args ...string) {
+	t.Helper()
+	args = append([]string{"archive", name, "--archive-url", archive}, args...)
+	if out, err := exec.CommandContext(t.Context(), need(t, weftBinary), args...).CombinedOutput(); err != nil {
+		t.Fatalf("weft archive %s: %v\n%s", name, err, out)
 	}
 }
 

@@ -3,10 +3,8 @@
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { createHmac, randomUUID } from 'node:crypto'
-import { once } from 'node:events'
+import { createHmac } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { type IncomingMessage, request } from 'node:http'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { chromium } from 'playwright-core'
@@ -152,30 +150,9 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
     await alice.page.locator('.wov-toolbar input[type=file]').setInputFiles({ name: 'note.png', mimeType: 'image/png', buffer: png })
     await agree((document) => assert.ok(tags(document).includes('image')))
     for (const { page } of [bob, viewer]) {
-      await eventually(async () => assert.equal(await page.locator('img[src*="/images/"]').evaluate((img: HTMLImageElement) => img.naturalWidth), 160))
+      await eventually(async () => assert.equal(await page.locator('.wov-image-block img').evaluate((img: HTMLImageElement) => img.naturalWidth), 160))
     }
     await alice.deselect()
-  })
-
-  await t.test('only writers store images, and only images of a bounded size', async () => {
-    const path = `board/images/${randomUUID()}`
-    assert.equal(await status('', 'PUT', path, png), 401)
-    assert.equal(await status('viewer', 'PUT', path, png), 403)
-    assert.equal(await status('writer', 'PUT', path, '<svg xmlns="http://www.w3.org/2000/svg"/>'), 415)
-    // The body is only announced: sending it would race with the refusal.
-    const large = request(`${first.site}/api/rooms/${path}`, { method: 'PUT', headers: { cookie: 'name=carol; role=writer', 'content-length': (10 << 20) + 1 } })
-    large.on('error', () => {}).flushHeaders()
-    assert.equal(((await once(large, 'response')) as [IncomingMessage])[0].statusCode, 413)
-    large.destroy()
-    assert.equal(await status('writer', 'PUT', 'board/images/..%2Fname', png), 404)
-    assert.equal(await status('writer', 'PUT', `..%2F${path}`, png), 400)
-    assert.equal(await status('viewer', 'GET', path), 404)
-    assert.equal(await status('writer', 'PUT', path, png), 204)
-    assert.equal(await status('writer', 'PUT', path, png), 204, 'a retry')
-    assert.equal(await status('writer', 'PUT', path, Buffer.concat([png, png])), 409)
-    assert.equal(await status('viewer', 'GET', path), 200)
-    assert.equal(await status('viewer', 'GET', `copy-of-${path}`), 200)
-    assert.equal(await status('', 'GET', path), 401)
   })
 
   await t.test("Weft's webhook is verified, and a forged one is refused", async () => {

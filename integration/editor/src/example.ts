@@ -17,7 +17,7 @@ export async function startExample(t: TestContext, rules: string) {
   const folder = mkdtempSync(join(tmpdir(), 'weft-rules-'))
   const rulesFile = join(folder, 'rules.yaml')
   writeFileSync(rulesFile, rules)
-  const weft = await startServer({ args: [`--rules-file=${rulesFile}`] })
+  const weft = await startServer({ args: ['--files', '--max-file-bytes=1048576', `--rules-file=${rulesFile}`] })
   t.after(() => weft.stop().then(() => rmSync(folder, { recursive: true })))
   const browser = await chromium.launch({
     executablePath: process.env.CHROMIUM,
@@ -25,7 +25,7 @@ export async function startExample(t: TestContext, rules: string) {
   })
   t.after(() => browser.close())
   const secrets = { API_KEY: weft.apiKey, JWT_SECRET: weft.jwtSecret, WEBHOOK_SECRET: weft.webhookSecret }
-  const { site } = await startBackend(t, { ...secrets, SOCKET_URL: weft.url, API_URL: weft.apiUrl, PORT: '0', IMAGE_DIR: folder, BOARDS_FILE: join(folder, 'boards.json') })
+  const { site } = await startBackend(t, { ...secrets, SOCKET_URL: weft.url, API_URL: weft.apiUrl, PORT: '0', BOARDS_FILE: join(folder, 'boards.json') })
 
   const broken = () => brokenRules(weft.apiUrl, weft.apiKey)
 

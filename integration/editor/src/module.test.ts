@@ -120,6 +120,23 @@ await test('the browser module in the editor', async (t) => {
     assert.equal(await status('GET', 'history'), 403)
   })
 
+  await t.test('a preview has its images, and an image that is too large is explained', async () => {
+    const { page } = await Person.open(browser, 'ivy', site, 'student', 'album', 'module')
+    const add = (buffer: Buffer) => page.locator('.wov-toolbar input[type=file]').setInputFiles({ name: 'a.png', mimeType: 'image/png', buffer })
+    const png = await tess.page.screenshot()
+    await add(png)
+    await agree('album', [], (document) => assert.ok(Object.values(document).some(({ uploadState }) => uploadState === 'complete')))
+    const { timestamp } = await weft.client.getDocument({ room: 'album' })
+    await add(Buffer.concat([png, Buffer.alloc(2 << 20)]))
+    await page.getByText('The image was not saved').waitFor()
+    await page.getByText('Failed to save image').waitFor()
+    await page.screenshot({ path: '../screenshots/module-too-large.png' })
+    await page.context().addCookies([{ name: 'name', value: 'joe', url: site }]) // who has not seen the image yet
+    await page.goto(`${site}/?room=album&at=${timestamp}`)
+    await eventually(async () => assert.equal(await page.locator('.wov-image-block img').evaluate((image: HTMLImageElement) => image.naturalWidth), 1000))
+    await page.context().close()
+  })
+
   await t.test('a logout sends the work of a board that was left offline', async () => {
     await goOffline(tess)
     await draw(tess, 'pen', 750, 420)

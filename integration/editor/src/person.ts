@@ -45,7 +45,7 @@ export class Person {
   static async open(browser: Browser, name: string, site: string, role: Role, room = 'board', client = defaultClient): Promise<Person> {
     const context = await browser.newContext({ viewport: { width: 1000, height: 700 } })
     context.setDefaultTimeout(60_000)
-    await context.route((url) => url.origin !== site, (route) => route.abort()) // the editor asks for web fonts
+    await context.route((url) => url.hostname !== new URL(site).hostname, (route) => route.abort()) // the editor asks for web fonts
     await context.addInitScript(installProbe)
     if (client === 'published') await context.route('**/main.js', (route) => route.fulfill({ path: '../editor/dist/published.js' }))
     if (role === 'unaware viewer') {

@@ -23,4 +23,4 @@ export function connect(store: { adapters: object[] }, { url, room, getToken, ed
   }
 }
 
-export { clearStorage, sendUnsentWork } from '../../../cmd/weft/npm/dist/browser'
+export { clearStorage, createAssetProvider, sendUnsentWork } from '../../../cmd/weft/npm/dist/browser'

@@ -1,7 +1,6 @@
 // A teacher and a student use the real editor under the example's rules. `go test -run TestEditor` in the parent folder runs it.
 
 import assert from 'node:assert/strict'
-import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { eventually } from './eventually'
@@ -129,10 +128,9 @@ await test('a teacher and a student share a board', async (t) => {
   })
 
   await t.test("the backend's key is no way around the role", async () => {
-    const send = async (method: string, path: string, data: Buffer | object) =>
+    const send = async (method: string, path: string, data: object) =>
       (await student.page.request.fetch(`${site}/api/rooms/${room}/${path}`, { method, data, headers: { origin: site } })).status()
     for (const path of ['delete', 'undo', 'history/1/restore']) assert.equal(await send('POST', path, { subject: 'tess', from: 1 }), 403, path)
-    assert.equal(await send('PUT', `images/${randomUUID()}`, Buffer.from('GIF89a')), 204)
   })
 
   const patch = (components: Components) => weft.client.patchDocument({ room, body: { documentPatches: [components] } })

@@ -71,7 +71,6 @@ for (const [what, trouble] of Object.entries({
   'a broken connection': () => Promise.reject(new Error('reset')),
   silence,
   'a limit on the rate': () => answer(429, { 'Weft-Reason': 'limited', 'Retry-After': '1' }),
-  'an expired token': () => answer(401, { 'Weft-Reason': 'expired_token' }),
   "the application's own page": () => answer(200, {}, new Blob([], { type: 'text/html' })),
 })) {
   await test(`an upload counts as unsaved, and resumes after ${what}`, async () => {
@@ -86,6 +85,16 @@ for (const [what, trouble] of Object.entries({
     assert.deepEqual([await saved, tab.client.state.status, tab.events], [['board/a'], 'saved', []])
   })
 }
+
+await test('a token that only the socket still accepts is renewed', async () => {
+  let tokens = 0
+  const tab = await openTab({ browser: site.browser }, { user: 'ada', getToken: () => `ticket${++tokens}` })
+  await tab.join()
+  site.trouble = ({ headers }) => (headers.Authorization === 'Bearer ticket1' ? answer(401, { 'Weft-Reason': 'bad_token' }) : answer(201))
+  for (const id of ['a', 'b', 'c']) void callsOf(tab.client.files).put(id, photo)
+  await pass(1000)
+  assert.deepEqual([tab.client.state.status, tokens], ['saved', 2])
+})
 
 await test('a slow upload that makes progress is not repeated', async () => {
   const tab = await site.open()

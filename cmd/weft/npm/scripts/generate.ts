@@ -8,6 +8,7 @@ interface Operation {
   operationId: string
   description: string
   parameters?: { name: string; in: string }[]
+  requestBody?: { content?: object }
   responses: Record<string, { content?: object }>
 }
 
@@ -16,11 +17,14 @@ const text = await (await fetch(`${weft.apiUrl}/v1/openapi.json`)).text()
 weft.kill()
 const spec = JSON.parse(text) as Record<'paths' | 'webhooks', Record<string, Record<string, Operation>>>
 
+const isFile = ({ content = {} }: { content?: object } = {}) => 'application/octet-stream' in content || '*/*' in content
+
 const routes = Object.entries(spec.paths).flatMap(([path, methods]) =>
-  Object.entries(methods).flatMap(([method, { operationId, parameters = [], responses }]) => {
+  Object.entries(methods).flatMap(([method, { operationId, parameters = [], requestBody, responses }]) => {
     if (Object.keys(responses[200]?.content ?? {}).join() === 'text/event-stream') return [] // it has no answer to wait for
     const names = (place: string) => parameters.filter((one) => one.in === place).map((one) => one.name)
-    return `  ${operationId}: ${JSON.stringify({ method: method.toUpperCase(), path, query: names('query'), headers: names('header') })},`
+    const file = { sendsFile: isFile(requestBody) || undefined, returnsFile: isFile(responses[200]) || undefined }
+    return `  ${operationId}: ${JSON.stringify({ method: method.toUpperCase(), path, query: names('query'), headers: names('header'), ...file })},`
   }),
 )
 

@@ -8,15 +8,16 @@ export type Operation = keyof typeof routes
 
 type Members<T> = [NonNullable<T>] extends [never] ? unknown : NonNullable<T>
 type Parameters<O extends Operation, Place extends 'path' | 'query' | 'header'> = Members<operations[O]['parameters'][Place]>
-type Body<O extends Operation> = Members<operations[O]['requestBody']> extends { content: infer Content } ? { body?: Content[keyof Content] } : unknown
+type JsonBody<O extends Operation> = Members<operations[O]['requestBody']> extends { content: infer Content } ? { body?: Content[keyof Content] } : unknown
+type Body<O extends Operation> = (typeof routes)[O] extends { sendsFile: true } ? { body: Blob | ArrayBuffer | ArrayBufferView } : JsonBody<O>
 type Json<Response> = Response extends { content: { 'application/json': infer Value } } ? Value : void
 type Responses<O extends Operation> = operations[O]['responses']
 type Exact<Plain, O, Definitions, Typed> = unknown extends Definitions ? Plain : O extends keyof Typed ? Omit<Plain, keyof Typed[O]> & Typed[O] : Plain
 
-/** What an operation takes: its path and query parameters and its headers by name, and its JSON as `body`. */
+/** What an operation takes: its path and query parameters and its headers by name, and its JSON or its file as `body`. */
 export type Input<O extends Operation> = object & Parameters<O, 'path'> & Parameters<O, 'query'> & Parameters<O, 'header'> & Body<O>
 /** What an operation answers. */
-export type Output<O extends Operation> = Json<Responses<O>[keyof Responses<O> & (200 | 201 | 202 | 204)]>
+export type Output<O extends Operation> = (typeof routes)[O] extends { returnsFile: true } ? Blob : Json<Responses<O>[keyof Responses<O> & (200 | 201 | 202 | 204)]>
 
 type In<O extends Operation, D> = Exact<Input<O>, O, D, TypedInputs<D>>
 type Out<O extends Operation, D> = Exact<Output<O>, O, D, TypedOutputs<D>>

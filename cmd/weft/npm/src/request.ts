@@ -26,6 +26,9 @@ export interface Route {
   path: string
   query: readonly string[]
   headers: readonly string[]
+  /** Whether the request or the answer has a file's bytes in place of JSON. */
+  sendsFile?: boolean
+  returnsFile?: boolean
 }
 
 /** A call has failed. The message says what to do. */
@@ -49,7 +52,7 @@ export interface Prepared {
   url: URL
   method: string
   headers: Headers
-  body?: string
+  body?: string | Blob
 }
 
 /** Returns the API's address without a final slash, or throws if the options have none that can work. */
@@ -62,6 +65,13 @@ export function baseUrl({ url = 'http://127.0.0.1:9090' }: ClientOptions): strin
 function finite(name: string, value: unknown): unknown {
   if (typeof value === 'number' && !Number.isFinite(value)) throw new TypeError(`body has ${value} at "${name}", and JSON has no such number`)
   return value
+}
+
+/** A stream could not be sent again, and a string is more likely a file's name than its content. */
+function blobOf(body: unknown): Blob {
+  const isBytes = ArrayBuffer.isView(body) || /^\[object (Blob|File|ArrayBuffer)]$/.test(Object.prototype.toString.call(body))
+  if (!isBytes) throw new TypeError("body must be the file's bytes: a Buffer, a Uint8Array, an ArrayBuffer or a Blob")
+  return new Blob([body as Blob], { type: 'application/octet-stream' })
 }
 
 export function prepare(client: ClientOptions, route: Route, { body, ...input }: Record<string, unknown>): Prepared {
@@ -85,6 +95,7 @@ export function prepare(client: ClientOptions, route: Route, { body, ...input }:
     else throw new TypeError(`${route.method} ${route.path} has no parameter "${name}"; the request's JSON goes into body`)
   }
   if (route.headers.includes('Idempotency-Key') && !headers.has('Idempotency-Key') && client.retries !== 0) headers.set('Idempotency-Key', crypto.randomUUID())
+  if (route.sendsFile) return { url, method: route.method, headers, body: blobOf(body) }
   if (body !== undefined) headers.set('Content-Type', route.method === 'PATCH' && Array.isArray(body) ? 'application/json-patch+json' : 'application/json')
   return { url, method: route.method, headers, body: JSON.stringify(body, finite) }
 }
@@ -135,13 +146,14 @@ export async function backOff(failures: number, retryAfter: number, signal?: Abo
   signal?.throwIfAborted()
 }
 
-/** Makes a call. Every operation may be repeated: it reads, has an Idempotency-Key, sets presence or repairs. */
+/** Makes a call. Every operation may be repeated: it reads, has an Idempotency-Key, stores a file, sets presence or repairs. */
 export async function call(client: ClientOptions, route: Route, input: Record<string, unknown> = {}, { signal }: CallOptions = {}): Promise<unknown> {
   const request = prepare(client, route, input)
   for (let failures = 0; ; failures++) {
     const attempt = new AbortController()
     const release = onTimeOrAbort(client.timeout ?? 60_000, signal, () => attempt.abort(new DOMException('the timeout has passed', 'TimeoutError')))
     try {
+      if (route.returnsFile) return await send(client, request, attempt.signal, (response) => response.blob()).finally(release)
       const text = await send(client, request, attempt.signal, (response) => response.text()).finally(release)
       return text ? JSON.parse(text) : undefined
     } catch (error) {

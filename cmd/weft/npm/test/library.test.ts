@@ -38,6 +38,20 @@ await test('a token has its claims, and expires when it says', () => {
   assert.throws(() => mintToken({ secret: 's', room: 'r', ttlSeconds: NaN }), /ttlSeconds/)
 })
 
+await test('a file goes in as bytes, and comes out as a Blob', async (t) => {
+  const { client: weft } = await start(t, { args: ['--files'] })
+  const file = { room: 'a/b', id: 'logo.gif' }
+  const bytes = Buffer.from('GIF89a\xff\x00', 'latin1')
+  await weft.createRoom({ room: file.room })
+  for (const body of [bytes, new Blob([bytes]), Uint8Array.from(bytes).buffer]) assert.equal((await weft.putFile({ ...file, body })).size, bytes.length)
+  const blob = await weft.getFile(file)
+  assert.deepEqual([blob.type, Buffer.from(await blob.arrayBuffer())], ['image/gif', bytes])
+  await assert.rejects(weft.putFile({ ...file, body: bytes.subarray(1) }), { status: 409 })
+  await assert.rejects(weft.putFile({ ...file, body: 'logo.gif' as never }), /the file's bytes/)
+  await weft.deleteFile(file)
+  await assert.rejects(weft.getFile(file), { status: 404 })
+})
+
 await test('calls are typed, paged, and fail with what to do', async (t) => {
   const { client: weft, apiUrl } = await start(t)
   const rooms = ['a b', 'a%2F', 'a/b', 'a?é', 'b']

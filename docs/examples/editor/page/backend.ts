@@ -1,14 +1,18 @@
 // How the page talks to its backend.
 
+import type { Ticket } from '../server/app'
+
 /** The board that the page shows. Without one, it lists them all. */
 export const room = new URLSearchParams(location.search).get('room') ?? ''
 export const roomUrl = `/api/rooms/${encodeURIComponent(room)}`
 
-/** Calls the backend with a file or with JSON. It throws the backend's explanation if that refuses. */
+/** Calls the backend with JSON. It throws the backend's explanation if that refuses. */
 export async function call<T>(url: string, method = 'GET', content?: object): Promise<T> {
-  const body = content instanceof Blob ? { body: content } : content && { body: JSON.stringify(content), headers: { 'Content-Type': 'application/json' } }
+  const body = content && { body: JSON.stringify(content), headers: { 'Content-Type': 'application/json' } }
   const response = await fetch(url, { method, signal: AbortSignal.timeout(60_000), ...body })
   if (response.status === 401) location.assign(`/login.html${location.search}`)
   if (!response.ok) throw new Error(await response.text())
   return (response.status === 204 ? undefined : await response.json()) as T
 }
+
+export const tokenFor = async (room: string) => (await call<Ticket>(`/api/rooms/${encodeURIComponent(room)}/token`)).credentials ?? null

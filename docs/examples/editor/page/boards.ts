@@ -5,18 +5,17 @@ import { h, ref } from 'vue'
 import type { Ticket } from '../server/app'
 import type { Board } from '../server/boards'
 import type { User } from '../server/login'
-import { call, roomUrl } from './backend'
+import { call, roomUrl, tokenFor } from './backend'
 import { avatar, button, notify, oneField, when } from './parts'
 
 const link = (board: Board) => `/?room=${board.room}`
 
 /** Leaves no board in this browser, and loses no work without asking. */
 async function logOut(url: string, user: User, boards: Board[]) {
-  const getToken = async (room: string) => (await call<Ticket>(`/api/rooms/${encodeURIComponent(room)}/token`)).credentials ?? null
   const unsaved = new Set<string>()
-  const unsent = await sendUnsentWork({ url, user: user.id, getToken, onRefused: (_, room) => unsaved.add(room), signal: AbortSignal.timeout(30_000) })
+  const unsent = await sendUnsentWork({ url, user: user.id, getToken: tokenFor, onRefused: (_, room) => unsaved.add(room), signal: AbortSignal.timeout(30_000) })
   for (const { room } of unsent) unsaved.add(room)
-  const titles = [...unsaved].map((room) => `“${boards.find((board) => board.room === room)?.title ?? room}”`)
+  const titles = [...unsaved].map((room) => (room ? `“${boards.find((board) => board.room === room)?.title ?? room}”` : 'some boards'))
   if (unsaved.size > 0 && !confirm(`Your last changes to ${titles.join(', ')} could not be saved. Log out and lose them?`)) return
   await call('/logout', 'POST')
   await clearStorage(user.id)

@@ -2,33 +2,20 @@
 
 import type { Schemas } from '@weftsync/weft'
 // This import comes before the editor's, which would not start on plain HTTP otherwise.
-import { connect, type Room } from '@weftsync/weft/browser'
+import { connect, createAssetProvider, type Room } from '@weftsync/weft/browser'
 import { Controls, DeselectAll, type Editor, type EditorResources } from '@woven-canvas/core'
 import { WovenCanvas, type WovenCanvasProps } from '@woven-canvas/vue'
 import '@woven-canvas/vue/style.css'
 import type { CanvasStore } from '@woven-ecs/canvas-store'
 import { type Component, createApp, h, ref } from 'vue'
 import type { Ticket } from '../server/app'
-import { call, room, roomUrl } from './backend'
+import { call, room, roomUrl, tokenFor } from './backend'
 import { boardList, deletedBoard } from './boards'
 import { cameraOn } from './camera'
 import { historyPanel } from './history'
 import { notify } from './parts'
 import { showStatus } from './status'
 import './style.css'
-
-/** The editor's default keeps an image in the browser of the user who added it. This one shares it. */
-const assetProvider: WovenCanvasProps['assetProvider'] = {
-  async upload(blob, id) {
-    await call(`${roomUrl}/images/${encodeURIComponent(id)}`, 'PUT', blob).catch((error: unknown) => {
-      notify(error)
-      throw error
-    })
-    return {}
-  },
-  // The editor's own pictures, such as those of tapes, are named by their URL.
-  resolveUrl: (id) => Promise.resolve(id.startsWith('https://') ? id : `${roomUrl}/images/${encodeURIComponent(id)}`),
-}
 
 const readonly = ref(true)
 
@@ -53,7 +40,7 @@ function mount(props: WovenCanvasProps, join?: (editor: Editor, store: CanvasSto
   // A slot that returns no content shows the editor's own.
   const forWriters = () => (readonly.value ? nothing() : [])
   const slots = { 'offline-indicator': nothing, toolbar: forWriters, 'floating-menu': forWriters, 'file-drop-zone': forWriters }
-  createApp(() => h(WovenCanvas as Component, { ...props, assetProvider, onReady }, slots)).mount('#editor')
+  createApp(() => h(WovenCanvas as Component, { ...props, onReady }, slots)).mount('#editor')
 }
 
 async function edit() {
@@ -68,8 +55,10 @@ async function edit() {
     return next.credentials ?? null
   }
   createApp(historyPanel(ticket)).mount('#app')
-  mount({ store: { history: true }, editor: { user: { userId: user.id, name: user.name }, readonly: !user.canWrite } }, (editor, store) => {
-    const connection = connect(store, { url, room, getToken, editor, user: user.id })
+  const access = { url, room, getToken, user: user.id }
+  const assetProvider = createAssetProvider(access)
+  mount({ store: { history: true }, assetProvider, editor: { user: { userId: user.id, name: user.name }, readonly: !user.canWrite } }, (editor, store) => {
+    const connection = connect(store, { ...access, editor })
     showStatus(connection)
     // Until the room has answered, the login's word counts.
     connection.subscribe(({ status, canWrite }) => status !== 'connecting' && status !== 'offline' && setReadonly(editor, !canWrite))
@@ -81,7 +70,9 @@ async function edit() {
 /** A preview has no socket, so nothing in it can reach the room. */
 async function preview(at: string) {
   const { state } = await call<Schemas['Snapshot']>(`${roomUrl}/history/${encodeURIComponent(at)}`)
-  mount({ initialState: { ...state, ...cameraOn(state) }, editor: { readonly: true } })
+  const { url, user } = await call<Ticket>(`${roomUrl}/token`)
+  const assetProvider = createAssetProvider({ url, room, getToken: () => tokenFor(room), user: user.id })
+  mount({ initialState: { ...state, ...cameraOn(state) }, assetProvider, editor: { readonly: true } })
 }
 
 async function list() {

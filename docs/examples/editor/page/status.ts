@@ -1,4 +1,4 @@
-// Tells the user whether their work is saved, and why an edit has snapped back.
+// Tells the user whether their work is saved, and why an edit or an image was refused.
 
 import type { Reason, Refusal, Room, State } from '@weftsync/weft/browser'
 import { h, shallowRef } from 'vue'
@@ -51,5 +51,9 @@ export function showStatus(room: Room) {
     acted ||= now.unsaved && now.status !== 'saving'
     rest()
   })
-  room.on('refused', ({ rule }: Refusal) => acted && notify(rules[rule] ?? `That change is not allowed here (rule “${rule}”).`))
+  room.on('refused', ({ rule, file, problem }: Refusal) => {
+    if (file) notify(new Error(`The image was not saved: ${problem}`))
+    else if (acted) notify(rules[rule] ?? `That change is not allowed here (rule “${rule}”).`)
+  })
+  room.on('error', ({ file }) => file && notify('An image cannot be uploaded just now. This page keeps trying.'))
 }

@@ -1,11 +1,11 @@
 // Runs Weft and the backend on this machine, with new secrets. Documents and images stay in ./data.
 
 import { writeFileSync } from 'node:fs'
-import type { IncomingMessage } from 'node:http'
+import { createServer, request as httpRequest, type IncomingMessage, type ServerResponse } from 'node:http'
 import { connect } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { type Duplex, pipeline } from 'node:stream'
-import { serve } from '@hono/node-server'
+import { getRequestListener } from '@hono/node-server'
 import { startServer } from '@weftsync/weft/testing'
 import { createApp } from '../server/app'
 
@@ -15,7 +15,7 @@ const ownAddresses = Object.values(networkInterfaces()).flatMap((list = []) => l
 const originOf = (name: string) => new URL(`http://${name}:${port}`).origin
 const [site, ...otherSites] = [...new Set(host === '0.0.0.0' ? ['127.0.0.1', ...ownAddresses] : [host])].map(originOf)
 const origins = [site, ...otherSites, ...['localhost', `${hostname().split('.')[0]}.local`].map(originOf)]
-const args = [`--allowed-origins=${origins.join()}`, '--webhook-interval=1s', '--rules-file=rules.yaml']
+const args = [`--allowed-origins=${origins.join()}`, '--files', '--webhook-interval=1s', '--rules-file=rules.yaml']
 const weft = await startServer({ dir: 'data', webhookUrl: `${site}/webhook`, args, log: console.error })
 // On Windows, Ctrl-C reaches Weft by itself, and stop() would not let it save.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.platform === 'win32' || void weft.stop())
@@ -36,7 +36,7 @@ To let an agent join a board:
 `
 
 /** Passes a socket on to Weft, as a load balancer would. So the page needs only the address that it was loaded from. */
-function forward(request: IncomingMessage, page: Duplex, head: Buffer) {
+function forwardSocket(request: IncomingMessage, page: Duplex, head: Buffer) {
   const node = connect({ host: '127.0.0.1', port: Number(new URL(weft.url).port), noDelay: true })
   const headers = Object.entries(request.headers).map(([name, value]) => `${name}: ${String(value)}\r\n`)
   node.write(`GET ${request.url} HTTP/1.1\r\n${headers.join('')}\r\n`)
@@ -44,9 +44,21 @@ function forward(request: IncomingMessage, page: Duplex, head: Buffer) {
   pipeline(page, node, page, () => {})
 }
 
-const app = createApp({ ...weft, socketUrl: '/socket', tokenSeconds: 600, imageDir: 'data/images', boardsFile: 'data/boards.json' })
+/** A board's images have the address of its socket. */
+function forwardFile(request: IncomingMessage, response: ServerResponse) {
+  const { method, url: path, headers } = request
+  const node = httpRequest({ host: '127.0.0.1', port: new URL(weft.url).port, method, path, headers }, (answer) => {
+    pipeline(answer, response.writeHead(answer.statusCode!, answer.headers), () => {})
+  })
+  node.on('error', () => response.destroy())
+  pipeline(request, node, () => {})
+}
+
+const app = createApp({ ...weft, socketUrl: '/socket', tokenSeconds: 600, boardsFile: 'data/boards.json' })
+const backend = getRequestListener(app.fetch)
+const server = createServer((request, response) => (request.url!.startsWith('/socket?') ? forwardFile(request, response) : void backend(request, response)))
 let failed = false
-serve({ fetch: app.fetch, hostname: host, port }, () => console.log(welcome)).on('upgrade', forward).on('error', (error: Error) => {
+server.listen(port, host, () => console.log(welcome)).on('upgrade', forwardSocket).on('error', (error: Error) => {
   console.error(`${error.message}. The variable PORT chooses another port.`)
   failed = true
   void weft.stop()

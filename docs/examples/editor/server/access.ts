@@ -1,20 +1,15 @@
 // Who may use a route. The backend calls Weft with its own key, which no ban or grant binds, so it has to ask for them.
 
-import { type Client, WeftError } from '@weftsync/weft'
+import type { Client } from '@weftsync/weft'
 import type { Context } from 'hono'
 import { HTTPException } from 'hono/http-exception'
 import { identify, managers, type User } from './login'
 
-const isImage = /^\/api\/rooms\/[^/]+\/images\//
 const isToken = /^\/api\/rooms\/[^/]+\/token$/
 
-/** Returns the user with the rights that they have in a room now. It throws if they are banned, or if Weft cannot tell and is `needed`. */
-async function moderated(weft: Client, room: string, user: User, needed: boolean): Promise<User> {
-  const measures = await weft.getSubject({ room, subject: user.id }, { signal: AbortSignal.timeout(needed ? 20_000 : 2000) }).catch((error: unknown) => {
-    const isRefusal = error instanceof WeftError && error.status >= 400 && error.status < 500
-    if (needed || isRefusal) throw error
-  })
-  const { ban, grant } = measures ?? {}
+/** Returns the user with the rights that they have in a room now. It throws if they are banned, or if Weft cannot tell. */
+async function moderated(weft: Client, room: string, user: User): Promise<User> {
+  const { ban, grant } = await weft.getSubject({ room, subject: user.id }, { signal: AbortSignal.timeout(20_000) })
   if (ban) throw new HTTPException(403, { message: 'You are banned from this board.' })
   const canWrite = grant?.permissions ? grant.permissions === 'readwrite' : user.canWrite
   // A grant can take away the right to manage a board, but only the login gives it.
@@ -25,10 +20,10 @@ export async function admit(weft: Client, c: Pick<Context, 'req' | 'header'>, ro
   c.header('Cache-Control', 'no-store')
   let user = await identify(c.req.raw, room)
   if (!user) throw new HTTPException(401, { message: 'Log in first.' })
-  // Weft applies bans and grants to a token itself. While Weft is away, a board and its images must still open.
-  if (room && !isToken.test(c.req.path)) user = await moderated(weft, room, user, !isImage.test(c.req.path))
+  // Weft applies bans and grants to a token itself. While Weft is away, a board must still open.
+  if (room && !isToken.test(c.req.path)) user = await moderated(weft, room, user)
   if (c.req.method === 'GET') return user
   if (!user.canWrite) throw new HTTPException(403, { message: 'Only writers may do this.' })
-  if (!user.canManage && !isImage.test(c.req.path)) throw new HTTPException(403, { message: 'Your role may not do this.' })
+  if (!user.canManage) throw new HTTPException(403, { message: 'Your role may not do this.' })
   return user
 }

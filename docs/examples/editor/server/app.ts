@@ -11,7 +11,6 @@ import { secureHeaders } from 'hono/secure-headers'
 import { admit } from './access'
 import { type Board, Boards } from './boards'
 import { asUser, history } from './history'
-import { images, maxImageBytes } from './images'
 import { identify, login, type User } from './login'
 import { Names } from './names'
 
@@ -24,7 +23,6 @@ export interface Config {
   jwtSecret: string
   webhookSecret: string
   tokenSeconds: number
-  imageDir: string
   boardsFile: string
 }
 
@@ -76,7 +74,7 @@ export function createApp(config: Config) {
 
   const app = new Hono<InRoom>().onError(answerError)
   app.use(secureHeaders({ referrerPolicy: 'same-origin' }))
-  app.use(bodyLimit({ maxSize: maxImageBytes, onError: (c) => c.text(`The limit is ${maxImageBytes >> 20} MiB.`, 413) }))
+  app.use(bodyLimit({ maxSize: 1 << 20, onError: (c) => c.text('The limit is 1 MiB.', 413) }))
   app.post('/webhook', async (c) => {
     const event = verifyWebhook({ secret: config.webhookSecret, headers: c.req.raw.headers, body: await c.req.text() })
     console.log(`Webhook: ${event.type} in room ${event.data.room}`)
@@ -127,7 +125,7 @@ export function createApp(config: Config) {
       if (last?.kind === 'delete') await weft.restoreRoom({ ...asUser(c.var), body: { at: last.from - 1 } })
       return c.json(boards.update(room, { deleted: false }))
     })
-  for (const routes of [inRoom, images(config.imageDir), history(weft, names)]) app.route('/api/rooms/:room', routes)
+  for (const routes of [inRoom, history(weft, names)]) app.route('/api/rooms/:room', routes)
   app.use(serveStatic({ root: 'dist/page' }))
   return app
 }

@@ -23,7 +23,6 @@ const app = createApp({
   jwtSecret: variable('JWT_SECRET'),
   webhookSecret: variable('WEBHOOK_SECRET'),
   boardsFile: variable('BOARDS_FILE', 'data/boards.json'),
-  imageDir: variable('IMAGE_DIR', 'data/images'),
   tokenSeconds,
 })
 serve({ fetch: app.fetch, hostname: variable('LISTEN_HOST', '127.0.0.1'), port: Number(variable('PORT', '3000')) }, ({ port }) => {

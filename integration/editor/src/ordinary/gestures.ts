@@ -16,9 +16,9 @@ const words = ['plan', 'ship it', 'a<b & c', 'café', 'Friday?', 'one\ntwo']
 /** Ids are random, so the order comes from the screen. */
 const sights = (screen: Screen) => Object.values(screen as Record<string, Sight>).sort((a, b) => a.edges[0] - b.edges[0] || a.edges[1] - b.edges[1])
 
-/** Returns a point on each shape that takes text and arrows, in a random order. */
+/** Returns a point on each shape that takes arrows, in a random order. */
 function targets({ screen, random }: Scene): Point[] {
-  const boxes = sights(screen).filter(({ kind }) => ['wov-sticky-note', 'wov-shape-block', 'wov-text-block'].includes(kind))
+  const boxes = sights(screen).filter(({ kind }) => ['wov-sticky-note', 'wov-shape-block', 'wov-text-block', 'wov-image-block'].includes(kind))
   const points = boxes.map(({ edges: [left, top, right, bottom] }): Point => [Math.round((left + right) / 2), Math.round((top + bottom) / 2)])
   return random.shuffled(points.filter(([x, y]) => x > 30 && x < 970 && y > 30 && y < 600))
 }
@@ -67,6 +67,8 @@ export const gestures = {
     await scene.user.drag(...path(from, to))
     await scene.user.pick('select')
   },
+
+  'drop an image': (scene: Scene) => scene.user.drop(60 + scene.random.below(40), space(scene)),
 
   async paste(scene: Scene) {
     const { user } = scene

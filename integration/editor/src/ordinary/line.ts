@@ -8,10 +8,14 @@ export class Line {
   bytesPerSecond = Infinity
   isCut = false
   connections = 0
+  /** What has passed, in both directions. */
+  bytes = 0
+  /** The line is slow once so many bytes have passed. */
+  crawlsFrom = Infinity
   private readonly sockets = new Set<Socket>()
   private readonly server = createServer({ noDelay: true }, (page) => this.forward(page))
 
-  private constructor(private readonly nextPort: () => number) {}
+  private constructor(public nextPort: () => number) {}
 
   static async to(nextPort: () => number): Promise<Line> {
     const line = new Line(nextPort)
@@ -45,13 +49,15 @@ export class Line {
     const stream = new Transform({ transform: (data: Buffer, _, done) => pass(data, done) })
     const pass = (data: Buffer, done: () => void) => {
       if (data.length === 0 || stream.destroyed) return done()
-      const packet = data.subarray(0, this.bytesPerSecond / 20)
+      const speed = this.bytes < this.crawlsFrom ? this.bytesPerSecond : 10_000
+      const packet = data.subarray(0, speed / 20)
+      this.bytes += packet.length
       function arrive() {
         stream.push(packet)
         pass(data.subarray(packet.length), done)
       }
-      if (this.bytesPerSecond === Infinity) arrive()
-      else setTimeout(arrive, (1000 * packet.length) / this.bytesPerSecond)
+      if (speed === Infinity) arrive()
+      else setTimeout(arrive, (1000 * packet.length) / speed)
     }
     return stream
   }

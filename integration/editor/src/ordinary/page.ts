@@ -9,6 +9,8 @@ export interface Visit {
   url: string
   room: string
   user: string
+  /** Who keeps the images: by default the room. */
+  provider?: 'own' | 'none'
 }
 
 declare global {
@@ -18,29 +20,56 @@ declare global {
 }
 
 let mounted: App | undefined
+let isDeaf = false
+
+window.WebSocket = class extends WebSocket {
+  constructor(url: string | URL) {
+    super(url)
+    this.addEventListener('message', (event) => isDeaf && event.stopImmediatePropagation())
+  }
+}
+
+/** Stands in for an application's own server of images. */
+const ownImages = { isDown: false, uploads: [] as { room: string; user: string; id: string; url: string }[] }
+
+const ownProvider = (room: string, user: string) => ({
+  retryDelay: 20,
+  upload(blob: Blob, id: string) {
+    if (ownImages.isDown) return Promise.reject(new Error('down'))
+    ownImages.uploads.push({ room, user, id, url: URL.createObjectURL(blob) })
+    return Promise.resolve({})
+  },
+  resolveUrl: (id: string) => Promise.resolve(ownImages.uploads.find((upload) => upload.id === id)?.url),
+})
 
 const app = {
   weft,
+  ownImages,
   errors: [] as string[],
   refusals: [] as weft.Refusal[],
   states: [] as weft.State[],
   token: async (room: string, user: string) => (await fetch(`/token?${new URLSearchParams({ room, user })}`)).text(),
+  /** Keeps the room's messages from the page, until it shows a board again. */
+  deafen: () => (isDeaf = true),
 
-  show({ url, room: id, user }: Visit) {
+  show({ url, room: id, user, provider }: Visit) {
+    const access = { url, room: id, user, getToken: () => app.token(id, user) }
+    const assetProvider = { room: weft.createAssetProvider(access), own: ownProvider(id, user), none: undefined }[provider ?? 'room']
     function onReady(editor: object, store: NonNullable<Window['board']>['store']) {
-      const room = weft.connect(store, { url, room: id, user, editor, getToken: () => app.token(id, user) })
+      const room = weft.connect(store, { ...access, editor })
       window.board = { store, room }
       room.subscribe((state) => {
         app.states.push(state)
         document.querySelector('output')!.value = state.status
       })
       room.on('refused', (refusal) => app.refusals.push(refusal))
-      room.on('error', ({ error }) => reportError(error))
+      room.on('error', ({ error, file }) => file ?? reportError(error))
     }
     mounted?.unmount()
     window.board = undefined
+    isDeaf = false
     const nothing = () => h('span')
-    const props = { editor: { user: { userId: user, name: user } }, onReady }
+    const props = { editor: { user: { userId: user, name: user } }, assetProvider, onReady }
     mounted = createApp(() => h(WovenCanvas as Component, props, { loading: nothing, 'floating-menu': nothing }))
     mounted.mount('#editor')
   },

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 export interface Sight {
   /** The class of the shape's element, such as `wov-sticky-note`. */
   kind: string
+  /** For an image, the width of its file. */
   words: string
   /** The left, top, right and bottom of the shape, or of each line of an arrow. */
   edges: number[]
@@ -26,11 +27,22 @@ export async function readScreen(): Promise<Screen> {
     const boxes = (lines.length > 0 ? lines : [shape, block]).map((element) => element.getBoundingClientRect())
     screen[id] = {
       kind: shape.classList[0],
-      words: Array.from(shape.querySelectorAll('p'), ({ textContent }) => textContent).join('\n'),
+      words: shape.querySelector('img')?.naturalWidth.toString() ?? Array.from(shape.querySelectorAll('p'), ({ textContent }) => textContent).join('\n'),
       edges: boxes.flatMap(({ left, top, right, bottom }) => [left, top, right, bottom]).map(Math.round),
     }
   }
   return screen
+}
+
+/** Runs in a page, and returns what each image shows: the width of its file, `spinner`, `loading`, or the editor's message. */
+export function readImages(): string[] {
+  const { store } = window.board!
+  const state = store.getState()
+  const isImage = ({ dataset }: HTMLElement) => state[`${store.ecsAdapter.entityToStableId.get(Number(dataset.entityId))}/block`]?.tag === 'image'
+  return Array.from(document.querySelectorAll<HTMLElement>('.wov-block')).filter(isImage).map((block) => {
+    if (block.querySelector('.wov-image-spinner')) return 'spinner'
+    return String(block.querySelector('img')?.naturalWidth || block.textContent || 'loading')
+  }).sort()
 }
 
 function looksAlike(a?: Sight, b?: Sight): boolean {

@@ -14,7 +14,7 @@ import type { User } from './user'
 /** Moves are dealt like cards, so that a short sequence has most of them. */
 const deck = [
   'type', 'type', 'type', 'write a new text', 'drag', 'drag', 'drag', 'drag', 'draw', 'draw', 'bind an arrow', 'bind an arrow', 'paste', 'delete',
-  'undo', 'undo', 'undo', 'undo', 'redo', 'redo', 'reload', 'change boards', 'go offline', 'come online', 'change speed',
+  'drop an image', 'drop an image', 'undo', 'undo', 'undo', 'undo', 'redo', 'redo', 'reload', 'change boards', 'go offline', 'come online', 'change speed',
 ] as const
 type Move = (typeof deck)[number]
 
@@ -109,8 +109,10 @@ class Sequence {
     const { witness } = this
     witness.name = `fresh-${++this.counts.freshPages}`
     await witness.visit(user.room)
-    await witness.page.evaluate(() => window.board!.room.disconnect())
+    // Its images are still downloading, so only its socket is silenced.
+    await witness.page.evaluate(() => window.app.deafen())
     const fresh = await witness.sees()
+    await witness.page.evaluate(() => window.board!.room.disconnect())
     assertAlike(await user.sees(), fresh, `${user.name}'s page says "saved", and a fresh page differs`)
     for (const other of this.users.filter((other) => other !== user && other.room === user.room && !other.line.isCut)) {
       await other.says('saved')

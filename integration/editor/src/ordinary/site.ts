@@ -18,6 +18,8 @@ const html = `<!doctype html><meta charset=utf-8><link rel=stylesheet href=/page
 <output style="position:fixed"></output><script>(${String(installProbe)})()</script><script type=module src=/page.js></script>`
 const defaultViewport = { width: 1000, height: 700 }
 
+export const api = createClient({ url: setup.api })
+
 /** Chromium takes this name for loopback, but a page from it is no secure context. */
 export const plainHost = 'lan.test'
 
@@ -53,12 +55,12 @@ export async function startSite(t: TestContext, browserName = 'chromium') {
   t.after(() => backend.close())
   const browser = await (browserName === 'firefox' ? launchFirefox(t) : launchChromium())
   t.after(() => browser.close())
-  const api = createClient({ url: setup.api })
   const patch = (room: string, components: Components) => api.patchDocument({ room, body: { documentPatches: [components] } })
   let turn = 0
 
   return {
     api,
+    ports: setup.ports,
     patch,
 
     async createBoard(room: string, shapes: NewShape[] = []) {

@@ -4,11 +4,12 @@ import { eventually } from '../eventually'
 import { type Point, tools } from '../person'
 import type { Line } from './line'
 import type { Visit } from './page'
-import { readScreen, type Screen } from './screen'
+import { readImages, readScreen, type Screen } from './screen'
 
 /** Someone at one tab. Unlike `Person`, it uses Puppeteer, which can also drive a Firefox from Debian. */
 export class User {
   room = ''
+  provider: Visit['provider']
   private clicksAway = 0
 
   constructor(
@@ -24,7 +25,7 @@ export class User {
   /** Opens a board, and waits for the room, or without a network for the stored board. */
   async visit(room: string) {
     this.room = room
-    await this.page.evaluate((visit: Visit) => window.app.show(visit), { url: this.url, room, user: this.name })
+    await this.page.evaluate((visit: Visit) => window.app.show(visit), { url: this.url, room, user: this.name, provider: this.provider })
     await this.says(this.line.isCut ? 'offline' : 'saved')
     await this.frames(4)
   }
@@ -47,7 +48,35 @@ export class User {
   async sees(): Promise<Screen> {
     await this.frames(4)
     assert.deepEqual(await this.page.evaluate(() => window.app.errors), [], `the page of ${this.name} threw`)
+    // An image's bytes arrive after its shape.
+    await eventually(async () => assert.ok(!(await this.images()).includes('loading'), `an image of ${this.name} does not load`))
     return this.page.evaluate(readScreen)
+  }
+
+  images(): Promise<string[]> {
+    return this.page.evaluate(readImages)
+  }
+
+  async seesImages(...images: string[]) {
+    await eventually(async () => assert.deepEqual(await this.images(), images, `${this.name} sees ${String(await this.images())}, not ${String(images)}`))
+  }
+
+  /** Drops a file from the desktop, and waits for its shape. A number stands for a PNG of that width. */
+  async drop(file: number | { type: string; base64: string }, point: Point = [500, 300]) {
+    const before = (await this.images()).length
+    await this.page.evaluate(async (file, [clientX, clientY]) => {
+      function paint(width: number) {
+        const context = new OffscreenCanvas(width, 60).getContext('2d')!
+        context.fillStyle = `hsl(${width * 40} 70% 50%)`
+        context.fillRect(0, 0, width, 60)
+        return context.canvas.convertToBlob()
+      }
+      const blob = await (typeof file === 'number' ? paint(file) : (await fetch(`data:${file.type};base64,${file.base64}`)).blob())
+      const dataTransfer = new DataTransfer()
+      dataTransfer.items.add(new File([blob], 'photo', { type: blob.type }))
+      document.querySelector('.wov-image-drop-zone')!.dispatchEvent(new DragEvent('drop', { dataTransfer, clientX, clientY, bubbles: true, cancelable: true }))
+    }, file, point)
+    await eventually(async () => assert.ok((await this.images()).length > before, 'the drop has added no image'))
   }
 
   async frames(count = 2) {

@@ -49,7 +49,7 @@ export class Files {
     readonly signal: AbortSignal,
   ) {
     this.outbox = new Outbox({ place: () => this.#place, makeSpace: (disk) => trimCache(disk, 0), changed: () => owner.update() })
-    this.remote = new Remote(platform, address, () => this.#token(), signal)
+    this.remote = new Remote(platform, address, () => this.#token(), signal, () => owner.link.renew())
     this.downloads = new Downloads(this.cache, { waiting: (id) => this.#waiting(id), download: (id) => this.remote.get(id) }, signal)
     this.uploads = new Uploads(this)
     signal.addEventListener('abort', () => this.#adoption.clear())

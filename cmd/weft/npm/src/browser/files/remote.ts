@@ -15,6 +15,7 @@ const rules: Record<string, string> = {
   file_differs: 'fileDiffers',
   file_damaged: 'fileDamaged',
   no_file: 'fileMissing',
+  bad_request: 'fileId',
   read_only: 'readonly',
 }
 
@@ -22,7 +23,7 @@ const rules: Record<string, string> = {
 const askFromBytes = 1 << 20
 
 /** In milliseconds. */
-const times = { silence: 30_000, longestSilence: 480_000, longestWait: 60_000 }
+const times = { silence: 30_000, longestSilence: 480_000, longestWait: 60_000, betweenRenewals: 5000 }
 
 async function errorOf(response: HttpResponse): Promise<FileError> {
   const reason = response.header('Weft-Reason')
@@ -36,6 +37,7 @@ async function errorOf(response: HttpResponse): Promise<FileError> {
 export class Remote {
   /** Doubles whenever a request times out, since large buffers can hide the progress on a slow line. */
   #silence = times.silence
+  #renewedAt = -Infinity
 
   constructor(
     readonly platform: Pick<Platform, 'request'>,
@@ -43,6 +45,7 @@ export class Remote {
     /** Returns nothing while the page must not use the network. */
     readonly token: () => string | undefined | Promise<string | undefined>,
     readonly signal: AbortSignal,
+    readonly renewToken?: () => unknown,
   ) {}
 
   async get(id: string): Promise<Blob> {
@@ -73,10 +76,18 @@ export class Remote {
     for (const name of ['token', 'weft', 'parts']) url.searchParams.delete(name)
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value)
     const response = await this.#request(method, url, token, body)
+    if (response.status === 401) this.#renew()
     if (response.status >= 300) throw await errorOf(response)
     // Weft never sends HTML, but many web servers answer every unknown address with the application's page.
     if (response.body.type.startsWith('text/html')) throw new FileError(`${url.origin} forwards only sockets to Weft, and must forward HTTP requests too`)
     return response
+  }
+
+  /** A token may end while its socket stays open. All of a board's images notice that together. */
+  #renew(): void {
+    if (performance.now() - this.#renewedAt < times.betweenRenewals) return
+    this.#renewedAt = performance.now()
+    this.renewToken?.()
   }
 
   async #request(method: string, url: URL, token: string, body?: Blob): Promise<HttpResponse> {

@@ -4,8 +4,9 @@ import { fileErrorOf } from './error.js'
 import type { FileError } from './error.js'
 import type { Upload } from './outbox.js'
 
-/** In milliseconds. The pause doubles from `retryDelay`. After `maxRetries` an upload has stalled, but the attempts go on. */
-export interface Patience {
+/** Times are in milliseconds. The pause doubles from `retryDelay`. After `maxRetries` an upload has stalled, but the attempts go on. */
+export interface Pace {
+  mostAtOnce: number
   retryDelay: number
   maxRetries: number
   longestPause: number
@@ -14,16 +15,13 @@ export interface Patience {
 export interface SenderOwner {
   /** Returns the uploads that may be sent now. */
   sendable(): Upload[]
-  patience(upload: Upload): Patience
+  pace(upload: Upload): Pace
   transfer(upload: Upload): Promise<unknown>
   /** Takes an upload out of the queue. */
   settle(upload: Upload, refusal?: FileError): Promise<void>
   stalled(upload: Upload, error: FileError): void
   changed(): void
 }
-
-/** More would only share the same line, and hold up the edits. */
-const mostAtOnce = 2
 
 export class Sender {
   readonly #running = new Set<Upload>()
@@ -48,8 +46,9 @@ export class Sender {
   }
 
   send(): void {
+    if (this.signal.aborted) return
     for (const upload of this.owner.sendable()) {
-      if (this.signal.aborted || this.#running.size >= mostAtOnce) return
+      if (this.#running.size >= this.owner.pace(upload).mostAtOnce) continue
       if (!this.#running.has(upload) && !this.#setbacks.get(upload)?.pause.isSet) void this.#attempt(upload)
     }
   }
@@ -69,7 +68,7 @@ export class Sender {
   }
 
   #failed(upload: Upload, error: FileError): void {
-    const { retryDelay, maxRetries, longestPause } = this.owner.patience(upload)
+    const { retryDelay, maxRetries, longestPause } = this.owner.pace(upload)
     const setback = this.#setbacks.get(upload) ?? { failures: 0, pause: new Timer() }
     this.#setbacks.set(upload, setback)
     setback.pause.set(error.retryAfter || Math.min(retryDelay * 2 ** setback.failures, longestPause), () => this.send())

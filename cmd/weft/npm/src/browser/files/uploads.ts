@@ -4,21 +4,23 @@ import type { Files } from './index.js'
 import { checkErasure } from './outbox.js'
 import type { Upload } from './outbox.js'
 import { Sender } from './sender.js'
-import type { Patience, SenderOwner } from './sender.js'
+import type { Pace, SenderOwner } from './sender.js'
 
 /** The part of a page that shows files. */
 export interface Gallery {
   /** It takes the uploads that have `metadata`. */
-  readonly provider: Partial<Patience> & { upload(blob: Blob, id: string, metadata?: object): Promise<unknown> }
+  readonly provider: Partial<Pace> & { upload(blob: Blob, id: string, metadata?: object): Promise<unknown> }
   queued(id: string): void
   started(id: string): void
   /** Notes in the document how an upload has ended, and returns the key of a component that shows the file. */
   ended(id: string, error?: FileError): string | undefined
 }
 
-/** With either, an upload stalls after about 35 seconds. The second has the editor's defaults. */
-const withWeft: Patience = { retryDelay: 500, maxRetries: 7, longestPause: 10_000 }
-const withProvider: Patience = { retryDelay: 5000, maxRetries: 3, longestPause: 60_000 }
+/** More uploads at once would only share the same line, and hold up the edits. An upload stalls after about 35 seconds. */
+const withWeft: Pace = { mostAtOnce: 2, retryDelay: 500, maxRetries: 7, longestPause: 10_000 }
+
+/** These are the editor's habits. The module cannot end a provider's call that hangs, so such a call must hold up no other. */
+const withProvider: Pace = { mostAtOnce: Infinity, retryDelay: 5000, maxRetries: 3, longestPause: 60_000 }
 
 export class Uploads implements SenderOwner {
   gallery?: Gallery
@@ -116,7 +118,7 @@ export class Uploads implements SenderOwner {
     return this.due.filter((upload) => upload.metadata && upload.tab === pending.tab && !this.sender.stallOf(upload))
   }
 
-  patience({ metadata }: Upload): Patience {
+  pace({ metadata }: Upload): Pace {
     if (!metadata) return withWeft
     const { retryDelay = withProvider.retryDelay, maxRetries = withProvider.maxRetries } = this.gallery!.provider
     return { ...withProvider, maxRetries, retryDelay: Math.max(retryDelay, 1) }
