@@ -96,6 +96,18 @@ await test('a token that only the socket still accepts is renewed', async () => 
   assert.deepEqual([tab.client.state.status, tokens], ['saved', 2])
 })
 
+await test('a file from the disk is sent from a copy, since the user may delete it meanwhile', async () => {
+  const tab = await site.open()
+  const file = new File([photo], 'photo.png')
+  site.trouble = () => answer(502)
+  void tab.files.put('a', file)
+  await tab.stay(1)
+  site.trouble = undefined
+  await tab.stay(2)
+  const sent = site.stored.get('board/a') as File
+  assert.deepEqual([sent === file, sent.name, await sent.text()], [false, 'photo.png', 'photo'])
+})
+
 await test('a slow upload that makes progress is not repeated', async () => {
   const tab = await site.open()
   let running!: HttpRequest

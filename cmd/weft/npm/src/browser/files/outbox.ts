@@ -51,7 +51,7 @@ export class Outbox {
     this.uploads.push(upload)
   }
 
-  /** Gives a copy its file. */
+  /** Gives an upload its bytes. */
   fill(upload: Upload, blob: Blob): void {
     upload.blob = blob
     this.#given.delete(upload)
@@ -76,9 +76,6 @@ export class Outbox {
         if (this.uploads.includes(upload)) await disk.write([[key, upload]])
       })
       this.#unstored.delete(upload)
-      // The user may move or change the file that they have dropped, so the stored bytes take its place.
-      const [stored] = await disk.read(key)
-      upload.blob = (stored?.[1] as Upload | undefined)?.blob ?? upload.blob
     } catch {
       this.#unstored.add(upload)
     }

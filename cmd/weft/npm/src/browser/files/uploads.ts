@@ -22,6 +22,12 @@ const withWeft: Pace = { mostAtOnce: 2, retryDelay: 500, maxRetries: 7, longestP
 /** These are the editor's habits. The module cannot end a provider's call that hangs, so such a call must hold up no other. */
 const withProvider: Pace = { mostAtOnce: Infinity, retryDelay: 5000, maxRetries: 3, longestPause: 60_000 }
 
+/** A `File` only points to the user's disk, in a private window even after it is stored. The user may delete it before it is sent. */
+async function snapshotOf(file: File): Promise<File> {
+  const { name, type, lastModified } = file
+  return new File([await new Response(file.stream()).blob()], name, { type, lastModified })
+}
+
 export class Uploads implements SenderOwner {
   gallery?: Gallery
   readonly sender: Sender
@@ -64,11 +70,12 @@ export class Uploads implements SenderOwner {
 
   /** Ends when the file is stored or refused, or when the room is closed. */
   async put(id: string, blob: Blob, metadata?: object): Promise<void> {
-    const { owner, conditions, signal } = this.files
+    const { owner, outbox, conditions, signal } = this.files
     if (signal.aborted) throw new FileError('the room is closed: left', 'closed')
     const earlier = this.find(id)
-    if (earlier?.isCopy) this.files.outbox.remove(earlier) // the application has added the image first, and its file now
+    if (earlier?.isCopy) outbox.remove(earlier) // the application has added the image first, and its file now
     const upload = this.#add({ id, blob, metadata })
+    if (blob instanceof File) snapshotOf(blob).then((file) => outbox.fill(upload, file), () => {}) // the original is tried instead
     owner.update()
     await conditions.until(() => this.#isOver(upload) || owner.link.reason !== undefined)
     if (!this.#isOver(upload)) throw new FileError(`the room is closed: ${owner.link.reason}`, 'closed')
