@@ -44,8 +44,8 @@ linters:
         [room, session, client, from, partition, node, peer, addr, error, reason, code, panic, stack, count, failures,
          sockets, listen, admin, url, redis, store, setting, version, copy,
          # each used by a single log line
-         api, at, before, by, dropped, endpoint, epoch, folder, for, id, lowered_to, max_connections, name, of, open_files,
-         operation, retry_in, secret, status, text, tries, ttl, unsaved]
+         api, at, before, by, dropped, endpoint, epoch, folder, for, id, lag, lowered_to, max_connections, name, of, open_files,
+         operation, refusing_sockets, retry_in, secret, status, text, tries, ttl, unsaved]
       key-naming-case: snake
       no-mixed-args: true
     staticcheck:

@@ -63,9 +63,7 @@ func addTrace(out *table, o options, runs []traceRun) {
 	rate := medianOf(runs, func(r traceRun) float64 { return float64(r.Frames) }) / o.duration.Seconds()
 	commands := medianOf(runs, func(r traceRun) float64 { return sum(r.commands) / float64(r.Frames) })
 	delivered := medianOf(runs, func(r traceRun) float64 { return r.Delivered })
-	cost := func(micros float64) string {
-		return fmt.Sprintf("%.1f µs (%.0f active users per core)", micros, 1e6*float64(o.users)/rate/micros)
-	}
+	cost := func(micros float64) string { return fmt.Sprintf("%.1f µs", micros) }
 	out.value("trace: CPU of the nodes per frame", cost(medianOf(runs, traceRun.nodesCost)), noTarget,
 		fmt.Sprintf("%d users in rooms of %d on the 500-shape board, %.0f frames/s", o.users, replay.RoomSize, rate))
 	out.value("trace: CPU of Redis per frame", cost(medianOf(runs, traceRun.redisCost)), noTarget, same)

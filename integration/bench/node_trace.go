@@ -18,7 +18,6 @@ var traceWorkload = workload{
 	name: "trace", title: fmt.Sprintf("the editor's trace: %d rooms × %d users on the 500-shape board", traceRooms, replay.RoomSize),
 	metrics: []metric{
 		{"server CPU per frame", "µs", func(r Report) float64 { return 1e6 * r.Server.CPUSeconds / float64(r.Frames) }},
-		{"active users per core", "", func(r Report) float64 { return float64(r.Connected) * r.Seconds / r.Server.CPUSeconds }},
 		{"server CPU per user, for a join and the whole trace", "ms", func(r Report) float64 { return 1000 * r.VisitCPUSeconds / float64(r.Connected) }},
 		deliveredShare, deliveryP50, deliveryP99,
 		{"edits p50", "ms", func(r Report) float64 { return r.Edits.P50 }},

@@ -64,7 +64,7 @@ func (u *user) dial(ctx context.Context) (conn *canvas.Conn, refusal string, err
 	if c.Compress {
 		options.CompressionMode, options.CompressionThreshold = websocket.CompressionContextTakeover, 1
 	}
-	socket, response, err := websocket.Dial(ctx, url, &options)
+	socket, response, err := websocket.Dial(ctx, url, &options) //nolint:bodyclose // the library closes it
 	if err != nil {
 		if response != nil {
 			refusal = response.Header.Get("Weft-Reason")

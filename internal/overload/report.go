@@ -47,7 +47,7 @@ func (g *Gauge) review(elapsed time.Duration, log *slog.Logger) {
 	cause = g.report.cause
 	g.mu.Unlock()
 	if warn {
-		log.Warn(warnings[cause], "cause", cause, "lag", lag.Round(time.Millisecond), "refusing_sockets", g.Refuses())
+		log.Warn(warnings[cause], "reason", cause, "lag", lag.Round(time.Millisecond), "refusing_sockets", g.Refuses())
 	}
 	if ended {
 		log.Info("the overload is over")
