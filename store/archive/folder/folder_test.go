@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -87,6 +88,39 @@ func TestLeftoversOfACrash(t *testing.T) {
 	if left, _ := os.ReadDir(temp); len(left) != 1 || left[0].Name() != "recent" {
 		t.Errorf("left %v, want only the file that a writer may still use", left)
 	}
+}
+
+func TestDeletingARoomsFileRemovesItsUnfinishedPieces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const piece = "files/room/0/pieces/a-0"
+		b := fresh(t)
+		leaves := func(deleted string, want int) {
+			t.Helper()
+			must(t, b.Delete(t.Context(), deleted))
+			if left, _ := os.ReadDir(filepath.Join(b.dir, tempFolder)); len(left) != want {
+				t.Errorf("deleting %s left %v, want %d files", deleted, left, want)
+			}
+		}
+		// A writer that waits for the lock looks like one that has crashed.
+		var writer errgroup.Group
+		must(t, b.in(t.Context(), func(root *os.Root) error {
+			return locked(t.Context(), root, piece, func() error {
+				writer.Go(func() error {
+					_, err := b.Put(t.Context(), piece, []byte("photo"), "")
+					return err
+				})
+				synctest.Wait()
+				leaves("data/room/a", 1)
+				leaves("files/other/0/uploads/a-5", 1)
+				leaves("files/room/0/uploads/a-5", 0)
+				return nil
+			})
+		}))
+		must(t, writer.Wait())
+		if body, _, err := b.Get(t.Context(), piece, 10); string(body) != "photo" {
+			t.Errorf("the writer has stored %q, %v", body, err)
+		}
+	})
 }
 
 func TestWaitingForALockCanBeCanceled(t *testing.T) {

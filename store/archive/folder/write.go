@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"strings"
 	"time"
 
 	"github.com/weftsync/weft/internal/osfile"
@@ -34,19 +35,12 @@ const (
 func (b *Backend) Put(ctx context.Context, key string, body []byte, was archive.Tag) (archive.Tag, error) {
 	err := b.at(ctx, key, func(root *os.Root) error {
 		b.tidy(root)
-		temp := path.Join(tempFolder, rand.Text())
-		if was == "" {
-			temp += creates(topOf(key))
-		}
-		err := write(root, temp, body)
-		if err == nil && was == "" {
-			err = restamp(root, key)
-		}
-		if err == nil {
-			err = locked(ctx, root, key, func() error { return swap(root, temp, key, was) })
+		mark := markOf(key)
+		err := putThrough(ctx, root, mark+rand.Text(), key, body, was)
+		if mark != "" && absent(err) { // a deletion has taken it for a leftover, which cannot happen without the mark
+			err = putThrough(ctx, root, rand.Text(), key, body, was)
 		}
 		if err != nil {
-			_ = osfile.Remove(root, temp) // or tidy does
 			return err
 		}
 		// The folders above a new object may be new too, and whoever made them may not have flushed them yet.
@@ -60,6 +54,46 @@ func (b *Backend) Put(ctx context.Context, key string, body []byte, was archive.
 		return "", err
 	}
 	return tagOf(body), nil
+}
+
+// putThrough writes a temporary file, whose name begins as given, and renames it to key.
+func putThrough(ctx context.Context, root *os.Root, name, key string, body []byte, was archive.Tag) error {
+	temp := path.Join(tempFolder, name)
+	if was == "" {
+		temp += creates(topOf(key))
+	}
+	err := write(root, temp, body)
+	if err == nil && was == "" {
+		err = restamp(root, key)
+	}
+	if err == nil {
+		err = locked(ctx, root, key, func() error { return swap(root, temp, key, was) })
+	}
+	if err != nil {
+		_ = osfile.Remove(root, temp) // or tidy does
+	}
+	return err
+}
+
+// markOf begins the names of the temporary files for one room's files. It is empty for other keys.
+func markOf(key string) string {
+	rest, isFile := strings.CutPrefix(key, "files/")
+	if !isFile {
+		return ""
+	}
+	return fmt.Sprintf("%08x-", crc32.ChecksumIEEE([]byte(topOf(rest))))
+}
+
+// removeMarked removes the temporary files with a mark, so that an erasure also takes the pieces that a crash has left.
+// A writer that is still alive writes its file again.
+func removeMarked(root *os.Root, mark string) {
+	if mark == "" {
+		return
+	}
+	names, _ := fs.Glob(root.FS(), path.Join(tempFolder, mark+"*")) // the pattern is valid
+	for _, name := range names {
+		_ = osfile.Remove(root, name) // or tidy does
+	}
 }
 
 // swap renames temp to key if that has the tag was. The caller holds the key's lock.
@@ -87,6 +121,7 @@ func move(root *os.Root, from, to string) error {
 // Delete implements [archive.Backend]. Empty folders stay, since another process may be about to use them.
 func (b *Backend) Delete(ctx context.Context, key string) error {
 	return b.at(ctx, key, func(root *os.Root) error {
+		removeMarked(root, markOf(key))
 		file := locate(root, key)
 		if info, err := root.Lstat(file); absent(err) || err == nil && info.IsDir() {
 			return nil
