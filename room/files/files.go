@@ -219,7 +219,11 @@ func (s *Service) Open(ctx context.Context, room, id string) (io.ReadCloser, Inf
 }
 
 func (s *Service) open(ctx context.Context, room, id string, may permit) (_ io.ReadCloser, info Info, err error) {
-	defer func() { s.metrics.count(download, info.Size, err) }()
+	defer func() {
+		if err != nil {
+			s.metrics.count(download, 0, err)
+		}
+	}()
 	r, err := s.enter(ctx, room, may)
 	if err != nil {
 		return nil, Info{}, err
@@ -233,16 +237,30 @@ func (s *Service) open(ctx context.Context, room, id string, may permit) (_ io.R
 		end()
 		return nil, Info{}, err
 	}
-	return counted{body, end}, info, nil
+	file := &counted{ReadCloser: body}
+	file.end = sync.OnceFunc(func() {
+		end()
+		s.metrics.count(download, info.Size, file.failure)
+	})
+	return file, info, nil
 }
 
-// counted is a download that counts until it is closed.
+// counted is a download that counts until it is closed. Only then is its result known, since any piece may be damaged.
 type counted struct {
 	io.ReadCloser
-	end func()
+	end     func()
+	failure error
 }
 
-func (c counted) Close() error {
+func (c *counted) Read(p []byte) (int, error) {
+	n, err := c.ReadCloser.Read(p)
+	if err != nil && err != io.EOF && !errors.Is(err, context.Canceled) { // a reader may leave early
+		c.failure = err
+	}
+	return n, err
+}
+
+func (c *counted) Close() error {
 	c.end()
 	return c.ReadCloser.Close()
 }

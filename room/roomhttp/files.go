@@ -175,7 +175,11 @@ func (a *api) getFile(x *exchange) error {
 		return err
 	}
 	defer content.Close()
-	return filehttp.Send(x.w, x.r, info, content)
+	err = filehttp.Send(x.w, x.r, info, content)
+	if err != nil && x.r.Context().Err() == nil { // the response has begun, so only the log can say why it ends
+		a.config.Logger.Warn("a download has failed", "room", truncate(x.room), "id", info.ID, "error", err)
+	}
+	return err
 }
 
 func (a *api) deleteFile(x *exchange) error {
