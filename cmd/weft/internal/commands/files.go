@@ -63,6 +63,9 @@ func (p program) filesPut() cli.Command {
 func (p program) filesGet() cli.Command {
 	var r remote
 	return p.remote("files get", "ROOM ID FILE", "download a room's file", nil, &r, func(ctx context.Context, args []string) error {
+		if args[2] == "-" { // standard output escapes what a terminal could not show
+			return settings.Misused("FILE cannot be -: name a file to write")
+		}
 		content, info, err := r.FilesOf(args[0]).Open(ctx, args[1])
 		if err != nil {
 			return err

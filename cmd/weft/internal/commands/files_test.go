@@ -134,6 +134,37 @@ func TestFilesMoveToAnArchiveAndComeBackWithARestore(t *testing.T) {
 	answers(t, 404, "GET", "http://"+s.Admin+"/v1/rooms/copy/files/photo-1", "")
 }
 
+func TestResumingAnImportBringsItsFiles(t *testing.T) {
+	backup := t.TempDir()
+	s := weft.Launch(t, nil, "--dev", "--data-dir", t.TempDir()).Ready(t)
+	addPhoto(t, s, "board")
+	on(t, s, "export", "--dir", backup)
+	dir := t.TempDir()
+	s = weft.Launch(t, clitest.WithSecret, "--data-dir", dir).Ready(t)
+	contains(t, fails(t, "import", backup, "--api-url", "http://"+s.Admin), "--files")
+	stops(t, s)
+	s = weft.Launch(t, clitest.WithSecret, "--data-dir", dir, "--files").Ready(t)
+	contains(t, fails(t, "import", backup, "--api-url", "http://"+s.Admin), "--resume")
+	on(t, s, "import", backup, "--resume")
+	hasPhoto(t, s, "board")
+}
+
+func TestFilesAreNotPrinted(t *testing.T) {
+	s := weft.Launch(t, nil, "--dev", "--data-dir", t.TempDir()).Ready(t)
+	contains(t, exits(t, 2, "files", "get", "r", "a", "-", "--api-url", "http://"+s.Admin), "name a file")
+}
+
+func TestDamageLateInAFileIsLoggedAndCounted(t *testing.T) {
+	dir := t.TempDir()
+	s := weft.Launch(t, nil, "--dev", "--data-dir", dir).Ready(t)
+	addPhoto(t, s, "board")
+	second, _ := filepath.Glob(filepath.Join(dir, ".weft.files/files/*/0/pieces/*-1"))
+	must(t, os.Truncate(second[0], 1))
+	contains(t, fails(t, "files", "get", "board", "photo-1", filepath.Join(t.TempDir(), "photo"), "--api-url", "http://"+s.Admin), "the server's log")
+	shows(t, s, "/metrics", `weft_file_transfers_total{direction="download",result="file_damaged"} 1`)
+	s.Await(t, "a download has failed")
+}
+
 func fileURL(s *clitest.Server, id string) string {
 	return "http://" + s.Listen + "/any/path?roomId=r&clientId=c&file=" + id
 }

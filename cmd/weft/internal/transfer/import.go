@@ -190,7 +190,7 @@ func (a *arrival) conflict() (Result, error) {
 	if a.IfExists == IsSkipped {
 		return Skipped, nil
 	}
-	return "", fmt.Errorf("%w: --if-exists skip leaves it unchanged, --if-exists restore makes it match its file; if it is damaged, try `weft archive repair` first", room.ErrExists)
+	return "", fmt.Errorf("%w: --if-exists skip leaves it unchanged, --if-exists restore makes it match its file, --resume completes an earlier import; if it is damaged, try `weft archive repair` first", room.ErrExists)
 }
 
 // verify compares the room's content with its file.
