@@ -56,7 +56,8 @@ type Pacer struct {
 // held is the moves that wait for their turn.
 type held struct {
 	merged
-	ids [][]byte
+	ids   [][]byte
+	first []byte // the first move as it was sent, in case no other follows
 }
 
 const (
@@ -120,7 +121,7 @@ func (p *Pacer) hold(text []byte) (isHeld bool) {
 			return
 		}
 		if p.held == nil {
-			p.held = new(held)
+			p.held = &held{first: bytes.Clone(text)}
 		}
 		p.held.add(&m.Presence)
 		p.held.ids = append(p.held.ids, bytes.Clone(m.ID))
@@ -139,10 +140,12 @@ func (p *Pacer) release(s Session) {
 	p.mu.Lock()
 	p.stopTimerLocked()
 	p.mu.Unlock()
-	if len(h.ids) > 1 {
-		p.owed.add(h.ids)
-	}
 	p.beginInterval()
+	if len(h.ids) == 1 {
+		s.Receive(h.first)
+		return
+	}
+	p.owed.add(h.ids)
 	id := h.ids[len(h.ids)-1]
 	s.Receive(slices.Concat([]byte(`{"type":"patch","messageId":`), id, []byte(`,"ephemeralPatches":`), h.list(), []byte("}")))
 }

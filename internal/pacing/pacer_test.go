@@ -278,3 +278,16 @@ func TestMovesDoNotOvertakeTheRoomsAccountOfPresence(t *testing.T) {
 		t.Errorf("%q", senders)
 	}
 }
+
+func TestLoneMovePassesAsItWasSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const lone = `{"type":"patch","messageId":"1","ephemeralPatches":[{"a/user":{"x":1}},{},{"a/user":{"x":2}}]}`
+		e := newEnds(time.Second)
+		e.say(move(0))
+		e.say(lone)
+		e.pacer.Tasks.Wait()
+		if want := []string{move(0), lone}; !slices.Equal(e.toRoom, want) {
+			t.Errorf("the room got %q, want %q", e.toRoom, want)
+		}
+	})
+}
