@@ -5,10 +5,12 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/room/protocol"
@@ -61,6 +63,9 @@ func TestOverloadedServerPacesItsSocketsAndRefusesNewOnes(t *testing.T) {
 		server.ServeHTTP(&hijacker{ResponseRecorder: answer, conn: near}, upgradeRequest(who))
 		if answer.Code != http.StatusServiceUnavailable || answer.Header().Get("Weft-Reason") != "overloaded" {
 			t.Errorf("a new socket got %d %q", answer.Code, answer.Body)
+		}
+		if !strings.Contains(answer.Body.String(), canvas.FarBehind) {
+			t.Errorf("DialPatiently would not recognize %q", answer.Body)
 		}
 
 		move := func(x int) string {

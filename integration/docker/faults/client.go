@@ -106,15 +106,15 @@ func (c *client) stay(ctx context.Context) {
 func (c *client) dial(ctx context.Context) (*canvas.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	return dial(ctx, c.targets[c.at], c.room, c.id)
+	return canvas.Dial(ctx, c.targets[c.at].url(c.room, c.id))
 }
 
-func dial(ctx context.Context, t Target, room, id string) (*canvas.Conn, error) {
+func (t Target) url(room, id string) string {
 	token := "any"
 	if t.Token != nil {
 		token = t.Token(room)
 	}
-	return canvas.Dial(ctx, canvas.URL("ws://"+t.Addr, room, id, token))
+	return canvas.URL("ws://"+t.Addr, room, id, token)
 }
 
 // open sends the reconnect on a new socket, with all unacked edits.
