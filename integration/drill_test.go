@@ -65,6 +65,7 @@ func TestRestoreDrill(t *testing.T) {
 	shell(`for room in sketch team/plan; do
 		echo '{"timestamp":1,"timestamps":{},"state":{"note/Text":{"_exists":true,"text":"Hello from '$room'"}}}' > room.json
 		weft restore $room --file room.json
+		weft files put $room photo room.json
 	done`, "WEFT_API_URL="+admin.admin)
 	poll.Within(t, patience, "the rooms to be archived", func() bool {
 		return admin.metric(t, "weft_archive_writes_total") >= 2 && admin.metric(t, "weft_archive_pending_rooms") == 0
