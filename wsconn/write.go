@@ -260,11 +260,14 @@ func (c *conn) next(buffer *[]byte, begun bool) (data []byte, more bool) {
 func (c *conn) writeAll(data []byte) error {
 	for len(data) > 0 {
 		piece := data[:min(len(data), pieceBytes)]
+		// Only a write that the kernel makes wait is timed. A writer that waits for a CPU has no slow socket.
+		attempt := c.writeNow
 		if isLarge(data) {
-			if n := c.writeInTurn(piece); n > 0 {
-				data = data[n:]
-				continue
-			}
+			attempt = c.writeInTurn
+		}
+		if n := attempt(piece); n > 0 {
+			data = data[n:]
+			continue
 		}
 		c.writeSince.Store(c.server.now() + 1)
 		n, err := c.net.WriteSome(piece)
@@ -278,15 +281,20 @@ func (c *conn) writeAll(data []byte) error {
 	return nil
 }
 
-// writeInTurn writes what the kernel accepts at once, and returns how much that was. Sockets with
+// writeInTurn is writeNow for a piece of a large frame. Sockets with
 // large frames take turns, on half of the processors, or edits would queue behind them: `make chaos`
 // measures that while ten clients join a large room. A turn never blocks, so a slow peer delays no
 // one. The turns are not the host's [flow.CPU], where each of a frame's many pieces would wait for a
 // far longer job.
 func (c *conn) writeInTurn(piece []byte) int {
 	_ = c.server.largeWrites.Acquire(context.Background()) // cannot fail
+	defer c.server.largeWrites.Release()
+	return c.writeNow(piece)
+}
+
+// writeNow writes what the kernel accepts at once, and returns how much that was.
+func (c *conn) writeNow(piece []byte) int {
 	n := c.net.WriteNow(piece)
-	c.server.largeWrites.Release()
 	if n > 0 {
 		c.wrote(n)
 	}
