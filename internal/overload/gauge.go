@@ -32,6 +32,7 @@ type Gauge struct {
 	round     time.Duration // the longest of the recent round trips to Redis
 	roundEnds time.Time     // when that round trip stops being recent
 	light     bool          // the node has too few messages to gain from batches or refusals
+	strained  time.Duration // grows while the node is overloaded, and shrinks otherwise
 	exhausted time.Duration // how long the node has been at its last level
 	report    report
 }
@@ -78,6 +79,9 @@ func (g *Gauge) Appended(took time.Duration) {
 // distantRedis is the round trip that distance alone may explain.
 const distantRedis = 10 * time.Millisecond
 
+// lasting is how long an overload goes on before edits are slowed down for it.
+const lasting = 750 * time.Millisecond
+
 // Sample records how long a ready socket has just waited. elapsed is the time since the last sample.
 func (g *Gauge) Sample(waited, elapsed time.Duration) {
 	g.mu.Lock()
@@ -92,6 +96,11 @@ func (g *Gauge) Sample(waited, elapsed time.Duration) {
 	level := levelFor(lag, int(g.level.Load()))
 	if g.light && !levels[level].Overloaded {
 		level = 0
+	}
+	if level < firstOverloaded {
+		g.strained = max(0, g.strained-elapsed)
+	} else if g.strained = min(g.strained+elapsed, 2*lasting); g.strained < lasting {
+		level = firstOverloaded
 	}
 	g.level.Store(int32(level))
 	if g.exhausted += elapsed; level < len(levels)-1 || g.light {
@@ -119,6 +128,7 @@ func (g *Gauge) reset() {
 	defer g.mu.Unlock()
 	g.node = average{}
 	g.redis = average{}
+	g.strained = 0
 	g.exhausted = 0
 	g.level.Store(0)
 }

@@ -100,3 +100,15 @@ func TestWatchMeasuresOnlyWhileThereAreMessages(t *testing.T) {
 		}
 	})
 }
+
+func TestShortOverloadDoesNotSlowEdits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var n node
+		n.run(5*time.Second, 5*ms, ms)
+		before := *n.Level()
+		n.run(400*ms, 200*ms, ms)
+		if now := *n.Level(); now.Presence <= before.Presence || now.Batch != before.Batch || now.Gather != before.Gather || now.Edits > 0 {
+			t.Errorf("from %+v to %+v", before, now)
+		}
+	})
+}

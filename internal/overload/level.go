@@ -28,11 +28,14 @@ var levels = []Level{
 	{from: 80 * time.Microsecond, Batch: 8 * ms, Gather: ms, GatherPresence: ms},
 	{from: 150 * time.Microsecond, Batch: 16 * ms, Gather: ms, GatherPresence: ms},
 	{from: 2 * ms, Batch: 24 * ms, Gather: ms, GatherPresence: 64 * ms, Presence: 65 * ms},
-	{from: 10 * ms, Batch: 24 * ms, Gather: 16 * ms, GatherPresence: 100 * ms, Presence: 200 * ms, Edits: 60 * ms, Overloaded: true},
+	{from: 12 * ms, Batch: 24 * ms, Gather: ms, GatherPresence: 100 * ms, Presence: 200 * ms, Overloaded: true},
 	{from: 18 * ms, Batch: 48 * ms, Gather: 32 * ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},
 	{from: 28 * ms, Batch: 96 * ms, Gather: 64 * ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},
 	{from: 60 * ms, Batch: 96 * ms, Gather: 150 * ms, GatherPresence: 150 * ms, Presence: SlowestPresence, Edits: 200 * ms, Overloaded: true},
 }
+
+// firstOverloaded is the last level that costs edits nothing more. A garbage collection may bring a node this far, but no further.
+const firstOverloaded = 4
 
 const ms = time.Millisecond
 
