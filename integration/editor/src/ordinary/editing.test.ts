@@ -29,7 +29,11 @@ await test('editing with the browser module', async (t) => {
 
   async function openNote() {
     assert.ok(await ada.openText([200, 250]))
-    await ada.press('End')
+    // Just after it gets the focus, ProseMirror takes back a move of the caret that it has not noticed yet.
+    await eventually(async () => {
+      await ada.press('End')
+      assert.equal(await ada.page.evaluate('document.activeElement.editor.state.selection.$head.nodeAfter === null'), true)
+    })
   }
 
   await t.test('a turned note grows as others watch, and a long editing is one step of undo', async () => {
