@@ -70,10 +70,11 @@ func (c *conn) Send(f protocol.Frame) {
 func (c *conn) enqueue(f protocol.Frame) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.queueLocked(f); c.closing {
+	if c.closing {
 		return false
 	}
-	return c.gatherLocked(c.urgencyOf(f))
+	c.queueLocked(f) // a full queue closes the socket
+	return !c.closing && c.gatherLocked(c.urgencyOf(f))
 }
 
 // Close sends the queued frames and then the close frame. The connection ends when the peer replies
