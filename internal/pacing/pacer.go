@@ -2,7 +2,6 @@ package pacing
 
 import (
 	"bytes"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -12,7 +11,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Session is where a client's messages go.
+// Session is where a client's messages go. It does not retain text.
 type Session interface{ Receive(text []byte) }
 
 // remote is a [Session] whose room may be slow while this node is not.
@@ -56,8 +55,31 @@ type Pacer struct {
 // held is the moves that wait for their turn.
 type held struct {
 	merged
-	ids   [][]byte
-	first []byte // the first move as it was sent, in case no other follows
+	ids  [][]byte
+	text []byte // the first move as it was sent, and later the merged message
+}
+
+// spareHeld keeps merging from making garbage, which a node that is behind can least afford.
+var spareHeld = sync.Pool{New: func() any { return new(held) }}
+
+// free keeps only what served a plain cursor, so that unusual moves cannot make the spare buffers grow.
+func (h *held) free() {
+	if len(h.entries) > 1 || h.size > longestMove/8 {
+		return
+	}
+	h.reset()
+	h.ids = nil // their acks may still be owed
+	spareHeld.Put(h)
+}
+
+// message returns the one message that stands for the moves. It has the id of the last.
+func (h *held) message() []byte {
+	if len(h.ids) > 1 {
+		h.text = append(append(h.text[:0], `{"type":"patch","messageId":`...), h.ids[len(h.ids)-1]...)
+		h.text = append(append(h.text, `,"ephemeralPatches":`...), h.list()...)
+		h.text = append(h.text, '}')
+	}
+	return h.text
 }
 
 const (
@@ -121,7 +143,8 @@ func (p *Pacer) hold(text []byte) (isHeld bool) {
 			return
 		}
 		if p.held == nil {
-			p.held = &held{first: bytes.Clone(text)}
+			p.held = spareHeld.Get().(*held)
+			p.held.text = append(p.held.text[:0], text...)
 		}
 		p.held.add(&m.Presence)
 		p.held.ids = append(p.held.ids, bytes.Clone(m.ID))
@@ -141,13 +164,11 @@ func (p *Pacer) release(s Session) {
 	p.stopTimerLocked()
 	p.mu.Unlock()
 	p.beginInterval()
-	if len(h.ids) == 1 {
-		s.Receive(h.first)
-		return
+	if len(h.ids) > 1 {
+		p.owed.add(h.ids)
 	}
-	p.owed.add(h.ids)
-	id := h.ids[len(h.ids)-1]
-	s.Receive(slices.Concat([]byte(`{"type":"patch","messageId":`), id, []byte(`,"ephemeralPatches":`), h.list(), []byte("}")))
+	s.Receive(h.message())
+	h.free()
 }
 
 func (p *Pacer) releaseAfter(s Session, d time.Duration) {

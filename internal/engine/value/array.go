@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"iter"
 	"slices"
+	"sync"
 
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/pieces"
@@ -290,30 +291,34 @@ func (a *array) appendJSON(b []byte) []byte {
 	return append(b, ']')
 }
 
-// push adds a full chunk, or the last chunk.
+// push adds a full chunk, or the last chunk, and empties the builder.
 func (a *array) push(d *chunkBuilder) {
 	c := d.put(&chunk{epoch: a.epoch}, a.epoch)
 	a.chunks = append(a.chunks, c)
 	a.count(c, 1)
 	a.n += d.n
+	d.size, d.n, d.long = 0, 0, nil
 }
+
+// builders serves newArray, whose loop would move a local builder to the heap. A short list passes through it for each delta.
+var builders = sync.Pool{New: func() any { return new(chunkBuilder) }}
 
 // newArray builds an array from elements, taking no more than most.
 func newArray(elements iter.Seq[[]byte], most int, epoch uint64) *array {
 	a := &array{epoch: epoch}
-	var d chunkBuilder
+	d := builders.Get().(*chunkBuilder)
 	for e := range elements {
 		if a.n+d.n == most {
 			break
 		}
 		d.add(e)
 		if d.n == chunkLen {
-			a.push(&d)
-			d.size, d.n, d.long = 0, 0, nil
+			a.push(d)
 		}
 	}
 	if d.n > 0 {
-		a.push(&d)
+		a.push(d)
 	}
+	builders.Put(d)
 	return a
 }

@@ -9,9 +9,13 @@ import (
 )
 
 const (
-	// floorBytes is the heap size below which a busy process collects no garbage. It is at most
-	// 1/floorShare of the memory limit.
-	floorBytes, floorShare = 64 << 20, 4
+	// A busy process collects no garbage while its heap is below lowestFloor, plus floorPerSocket for each socket. That
+	// is several seconds of an active user's garbage.
+	lowestFloor    = 64 << 20
+	floorPerSocket = 256 << 10
+	// The floor is at most highestFloor, and at most 1/floorShare of the memory limit.
+	highestFloor = 192 << 20
+	floorShare   = 4
 	// Go's own settings: the default of GOGC, and the smallest heap target at that value.
 	defaultPercent, smallestTarget = 100, 4 << 20
 )
@@ -22,31 +26,40 @@ const (
 // Go has no setting for a floor, so heapFloor adjusts GOGC after each collection. It is safe for
 // concurrent use.
 type heapFloor struct {
-	bytes uint64 // 0 if the user has set GOGC
+	highest     uint64 // 0 if the user has set GOGC
+	idlePercent int    // the GOGC without a floor
 
 	mu      sync.Mutex
-	raised  bool
-	waiting bool // for the next collection
-	percent int  // the GOGC in effect
+	bytes   uint64 // 0 if there is no floor now
+	waiting bool   // for the next collection
+	percent int    // the GOGC in effect
 }
 
 // newHeapFloor returns a floor that is not raised. limit is 0 if there is none.
 func newHeapFloor(limit int64) *heapFloor {
-	f := &heapFloor{bytes: floorBytes, percent: defaultPercent}
+	s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+	metrics.Read(s)
+	percent := int(s[0].Value.Uint64())
+	f := &heapFloor{highest: highestFloor, idlePercent: percent, percent: percent}
 	if limit > 0 {
-		f.bytes = min(f.bytes, uint64(limit/floorShare))
+		f.highest = min(f.highest, uint64(limit/floorShare))
 	}
 	if os.Getenv("GOGC") != "" {
-		f.bytes = 0
+		f.highest = 0
 	}
 	return f
 }
 
-// raise applies the floor, or with false returns to Go's default.
-func (f *heapFloor) raise(on bool) {
+// sizeFor returns the floor of a busy process.
+func (f *heapFloor) sizeFor(sockets int) uint64 {
+	return min(f.highest, lowestFloor+uint64(sockets)*floorPerSocket)
+}
+
+// set applies a floor, or with 0 removes it.
+func (f *heapFloor) set(bytes uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.raised = on && f.bytes > 0
+	f.bytes = bytes
 	f.adjustLocked()
 }
 
@@ -58,18 +71,18 @@ func (f *heapFloor) collected() {
 }
 
 func (f *heapFloor) adjustLocked() {
-	want := defaultPercent
-	if f.raised {
+	want := f.idlePercent
+	if f.bytes > 0 {
 		s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"}}
 		metrics.Read(s)
 		want = percentFor(f.bytes, s[0].Value.Uint64(), s[1].Value.Uint64()+s[2].Value.Uint64())
 	}
 	// Setting it briefly stops the world, so small differences are left alone.
-	if want != f.percent && (want == defaultPercent || max(want-f.percent, f.percent-want) > f.percent/10) {
+	if want != f.percent && (want == f.idlePercent || max(want-f.percent, f.percent-want) > f.percent/10) {
 		f.percent = want
 		debug.SetGCPercent(want)
 	}
-	if f.raised && !f.waiting {
+	if f.bytes > 0 && !f.waiting {
 		f.waiting = true
 		runtime.AddCleanup(new(*byte), (*heapFloor).collected, f) // the next collection finds it unreachable
 	}

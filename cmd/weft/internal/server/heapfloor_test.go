@@ -2,6 +2,7 @@ package server
 
 import (
 	"runtime"
+	"runtime/debug"
 	"runtime/metrics"
 	"testing"
 
@@ -21,12 +22,16 @@ func TestPercentForAFloor(t *testing.T) {
 
 func TestFloorYieldsToSettings(t *testing.T) {
 	for _, c := range []struct {
-		gogc  string
-		limit int64
-		want  uint64
-	}{{"", 0, floorBytes}, {"", 8 << 30, floorBytes}, {"", 64 << 20, 16 << 20}, {"100", 8 << 30, 0}, {"off", 0, 0}} {
+		gogc    string
+		limit   int64
+		sockets int
+		want    uint64
+	}{
+		{"", 0, 0, 64 << 20}, {"", 8 << 30, 200, 114 << 20}, {"", 0, 50_000, 192 << 20},
+		{"", 64 << 20, 200, 16 << 20}, {"100", 8 << 30, 200, 0}, {"off", 0, 0, 0},
+	} {
 		t.Setenv("GOGC", c.gogc)
-		if got := newHeapFloor(c.limit).bytes; got != c.want {
+		if got := newHeapFloor(c.limit).sizeFor(c.sockets); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
 		}
 	}
@@ -39,21 +44,23 @@ func TestFloorFollowsTheLiveHeap(t *testing.T) {
 		return s[0].Value.Uint64()
 	}
 	runtime.GC()
-	f := &heapFloor{bytes: 4*read("/gc/heap/live:bytes") + floorBytes, percent: defaultPercent}
+	const idlePercent = 50
+	defer debug.SetGCPercent(debug.SetGCPercent(idlePercent))
+	f := newHeapFloor(0)
 	expect := func(what string, is func() bool) {
 		poll.Until(t, what, func() bool { runtime.GC(); return is() })
 	}
 	atFloor := func() bool { goal := read("/gc/heap/goal:bytes"); return goal > f.bytes/10*8 && goal < f.bytes/10*12 }
 	atDefault := func() bool { return read("/gc/gogc:percent") == defaultPercent }
-	f.raise(true)
-	defer f.raise(false)
+	f.set(4*read("/gc/heap/live:bytes") + lowestFloor)
+	defer f.set(0)
 	expect("a small heap to aim for the floor", atFloor)
 	large := make([]byte, f.bytes)
 	expect("a large heap to get Go's default", atDefault)
 	runtime.KeepAlive(large)
 	expect("the floor to return", atFloor)
-	f.raise(false)
-	expect("Go's default to return", atDefault)
+	f.set(0)
+	expect("the process's own setting to return", func() bool { return read("/gc/gogc:percent") == idlePercent })
 }
 
 func TestArrivalsAreNotWork(t *testing.T) {

@@ -61,7 +61,7 @@ func (m *memory) leave(sockets int) {
 func (m *memory) start(sockets func() int) (stop func()) {
 	return background(func(ctx context.Context) {
 		floor := newHeapFloor(m.Limit())
-		defer floor.raise(false)
+		defer floor.set(0)
 		var burst bursts
 		var work workload
 		work.allocated, _ = heapUse()
@@ -69,7 +69,11 @@ func (m *memory) start(sockets func() int) (stop func()) {
 			open := sockets()
 			m.leave(open)
 			allocated, live := heapUse()
-			floor.raise(work.busy(allocated, open))
+			if work.busy(allocated, open) {
+				floor.set(floor.sizeFor(open))
+			} else {
+				floor.set(0)
+			}
 			if burst.over(allocated, live) {
 				debug.FreeOSMemory()
 			}
