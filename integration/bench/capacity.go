@@ -4,17 +4,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
 	"github.com/weftsync/weft/integration/replay"
-)
-
-const (
-	// A load is held if an edit's p99 and the cursors' moves a second are within these.
-	slowEdit     = 100 * time.Millisecond
-	smoothCursor = 10
 )
 
 func capacityFlags(flags *flag.FlagSet, o *options) func() error {
@@ -22,12 +15,13 @@ func capacityFlags(flags *flag.FlagSet, o *options) func() error {
 	o.onlyFlag(flags, []string{"sizes", "half", "overload", "faults", "crowd"})
 	flags.StringVar(&o.against, "against", "", "another weft program, whose limit on three nodes sets the loads of the other parts")
 	flags.IntVar(&o.users, "limit", 0, "take so many users for that limit, and do not measure it")
+	flags.IntVar(&o.rounds, "rounds", 3, "how often each limit and cost is measured")
 	flags.DurationVar(&o.duration, "duration", 6*time.Second, "the length of one measurement")
 	flags.DurationVar(&o.overloadFor, "overload-for", time.Minute, "the length of an overload")
 	flags.StringVar(&o.chart, "chart", "", "an SVG `file` for latency against users")
 	flags.BoolVar(&o.compression, "compression", false, "users compress every message, as browsers do; they then need a second core")
 	return func() error {
-		return errors.Join(inRange("limit", o.users, 0, 5000), inRange("duration", o.duration, time.Second, time.Minute),
+		return errors.Join(inRange("rounds", o.rounds, 1, 15), inRange("limit", o.users, 0, 5000), inRange("duration", o.duration, time.Second, time.Minute),
 			inRange("overload-for", o.overloadFor, 3*time.Second, 10*time.Minute))
 	}
 }
@@ -62,108 +56,34 @@ func printHead(title string, columns ...string) {
 
 func whole(x float64) string { return fmt.Sprintf("%.0f", x) }
 
-// curve is the measurements of one setup, by rising users.
-type curve struct {
-	setup  setup
-	points []point
-}
-
-func (p point) isHeld() bool {
-	return p.p99() <= slowEdit && p.cursorRate() >= smoothCursor && p.Delivered > 0.99 && p.Closed == 0
-}
-
-// limit returns the highest load that was held.
-func (c curve) limit() (highest point) {
-	for _, p := range c.points {
-		if p.isHeld() {
-			highest = p
-		}
-	}
-	return highest
-}
-
-// measureLimits returns the limit that the goals refer to: that of the other build on three nodes, or else half of this build's.
-func measureLimits(t *trial) (users int) {
-	sizes := []int{3}
-	if t.selects("sizes") {
-		sizes = []int{0, 1, 3, 9}
-	}
-	printHead("The most active users with an edit's p99 within 100 ms, and cursors ten times a second:",
-		"servers", "build", "client", "users", "edits p50 / p99, ms", "cursor moves a second", "CPU for a frame, µs (Redis's part)", "the users' cores")
-	var curves []curve
-	for _, nodes := range sizes {
-		setups := []setup{{t.weft, nodes, false}, {t.weft, nodes, true}}
-		if t.against != "" {
-			setups = slices.Insert(setups, 1, setup{t.against, nodes, false})
-		}
-		for _, s := range setups {
-			c := ramp(t, s)
-			curves = append(curves, c)
-			p := c.limit()
-			printRow(s.servers(), t.buildName(s), s.client(), fmt.Sprint(p.users), p.editTimes(), whole(p.cursorRate()), p.cost(), fmt.Sprintf("%.2f", p.cores(p.ownCPU)))
-			if nodes == 3 && !s.module {
-				if users = p.users; s.weft == t.weft {
-					users /= 2
-				}
-			}
-		}
-	}
-	if t.chart != "" {
-		t.check(os.WriteFile(t.chart, drawCurves(curves, t.buildName), 0o600))
-	}
-	if users == 0 {
-		t.failf("three nodes held none of the loads; is the machine busy?")
-	}
-	return users
-}
-
-// ramp ends after two loads in a row that are not held, since noise alone can spoil one. Its steps are small near the limit.
-func ramp(t *trial, s setup) curve {
-	const mostUsers = 8000
-	c := curve{setup: s}
-	t.onStage(s, replay.Manner{}, func(st *stage) {
-		for users, missed := 480/(1+s.nodes), 0; missed < 2 && users < mostUsers; {
-			st.resize(users)
-			p := st.measureFor(t.duration)
-			c.points = append(c.points, p)
-			if missed++; p.isHeld() {
-				missed = 0
-			}
-			if p.p99() < slowEdit/3 {
-				users += users / 2
-			} else {
-				users += max(users/8, replay.RoomSize)
-			}
-		}
-	})
-	return c
-}
-
-// measureHalfLoad compares the builds' cost in turns.
+// measureHalfLoad compares what the same users cost with each build, on three nodes and on nine.
 func measureHalfLoad(t *trial, users int) {
-	const rounds = 3
-	points := make([][]point, len(t.builds()))
-	for round := range rounds {
-		for n, weft := range inTurns(round, t.builds()) {
-			t.onStage(setup{weft, 3, false}, replay.Manner{}, func(s *stage) {
-				s.resize(users)
-				points[n] = append(points[n], s.measureFor(t.duration))
+	var setups []setup
+	for _, weft := range t.builds() {
+		setups = append(setups, setup{weft, 3, false}, setup{weft, 9, false})
+	}
+	points := make([][]point, len(setups))
+	for round := range t.rounds {
+		for n, s := range inTurns(round, setups) {
+			t.onStage(s, replay.Manner{}, func(st *stage) {
+				st.resize(users)
+				points[n] = append(points[n], st.measureFor(t.duration))
 			})
 		}
 	}
-	printHead(fmt.Sprintf("Three nodes with %d users, the median of %d rounds:", points[0][0].users, rounds),
-		"build", "edits p50 / p99, ms", "cursor moves a second", "CPU for a frame, µs (Redis's part)")
-	for n, weft := range t.builds() {
+	printHead(fmt.Sprintf("%d users, the median of %d rounds:", points[0][0].users, t.rounds),
+		"servers", "build", "edits p50 / p99, ms", "cursor moves a second", "CPU for a frame, µs (Redis's part)")
+	for n, s := range setups {
 		slices.SortFunc(points[n], func(a, b point) int { return int(a.serverCPU - b.serverCPU) })
-		p := points[n][rounds/2]
-		printRow(t.buildName(setup{weft: weft}), p.editTimes(), whole(p.cursorRate()), p.cost())
+		p := points[n][t.rounds/2]
+		printRow(s.servers(), t.buildName(s), p.editTimes(), whole(p.cursorRate()), p.cost())
 	}
 }
 
 func measureCrowdedRoom(t *trial) {
 	const cursors = 200
 	printHead(fmt.Sprintf("One room of %d moving cursors, on three nodes:", cursors), "build", "client", "kB a second to each page", "cursor moves a second", "cursors p99, ms")
-	for _, s := range t.onThreeNodes() {
+	for _, s := range t.setupsOf(3) {
 		t.onStage(s, replay.Manner{RoomSize: cursors, OnlyCursor: true}, func(st *stage) {
 			st.resize(cursors)
 			p := st.measureFor(t.duration)
@@ -173,11 +93,11 @@ func measureCrowdedRoom(t *trial) {
 	}
 }
 
-// onThreeNodes returns this build with both clients, and the other build with the published client.
-func (t *trial) onThreeNodes() []setup {
-	setups := []setup{{t.weft, 3, false}, {t.weft, 3, true}}
+// setupsOf returns this build with both clients, and the other build with the published client.
+func (t *trial) setupsOf(nodes int) []setup {
+	setups := []setup{{t.weft, nodes, false}, {t.weft, nodes, true}}
 	if t.against != "" {
-		setups = append(setups, setup{t.against, 3, false})
+		setups = append(setups, setup{t.against, nodes, false})
 	}
 	return setups
 }

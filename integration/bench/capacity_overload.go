@@ -13,7 +13,7 @@ func measureOverload(t *trial, limit int) {
 	printHead(fmt.Sprintf("Three nodes with three times %d users for %v. Afterwards is from two seconds after all but %d have left:", limit, t.overloadFor, limit/2),
 		"build", "client", "edits p50 / p99, ms", "edits delivered", "cursor moves a second", "between two moves, p99, ms", "sockets closed", "leases lapsed",
 		"the nodes' MiB after each third", "afterwards: edits p50 / p99, ms; cursor moves")
-	for _, s := range t.onThreeNodes() {
+	for _, s := range t.setupsOf(3) {
 		t.onStage(s, replay.Manner{}, func(st *stage) {
 			st.resize(3 * limit)
 			var memory []float64

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/weftsync/weft/integration/replay"
+)
+
+const (
+	// A load is held if an edit's p99 and the cursors' moves a second are within these.
+	slowEdit     = 100 * time.Millisecond
+	smoothCursor = 10
+)
+
+// curve is the measurements of one setup, by rising users.
+type curve struct {
+	setup  setup
+	points []point
+}
+
+func (p point) isHeld() bool {
+	return p.p99() <= slowEdit && p.cursorRate() >= smoothCursor && p.Delivered > 0.99 && p.Closed == 0
+}
+
+// limit returns the highest load that was held.
+func (c curve) limit() (highest point) {
+	for _, p := range c.points {
+		if p.isHeld() {
+			highest = p
+		}
+	}
+	return highest
+}
+
+// measureLimits returns the limit that the goals refer to: that of the other build on three nodes, or else half of this build's.
+func measureLimits(t *trial) (users int) {
+	sizes := []int{3}
+	if t.selects("sizes") {
+		sizes = []int{0, 1, 3, 9}
+	}
+	printHead(fmt.Sprintf("The most active users with an edit's p99 within 100 ms, and cursors ten times a second, in the median of %d rounds:", t.rounds),
+		"servers", "build", "client", "users", "in each round", "edits p50 / p99, ms", "cursor moves a second", "CPU for a frame, µs (Redis's part)", "the users' cores")
+	var curves []curve
+	for _, nodes := range sizes {
+		for _, rounds := range rampInTurns(t, t.setupsOf(nodes)) {
+			c := medianCurve(rounds)
+			curves = append(curves, c)
+			s, p := c.setup, c.limit()
+			limits := collect(rounds, func(c curve) int { return c.limit().users })
+			printRow(s.servers(), t.buildName(s), s.client(), fmt.Sprint(p.users), fmt.Sprint(limits), p.editTimes(), whole(p.cursorRate()),
+				p.cost(), fmt.Sprintf("%.2f", p.cores(p.ownCPU)))
+			switch s {
+			case setup{t.weft, 3, false}:
+				users = p.users / 2
+			case setup{t.against, 3, false}: // it comes later
+				users = p.users
+			}
+		}
+	}
+	if t.chart != "" {
+		t.check(os.WriteFile(t.chart, drawCurves(curves, t.buildName), 0o600))
+	}
+	if users == 0 {
+		t.failf("three nodes held none of the loads; is the machine busy?")
+	}
+	return users
+}
+
+// rampInTurns returns each setup's curve of every round. The setups take turns, because a machine's speed drifts.
+func rampInTurns(t *trial, setups []setup) [][]curve {
+	rounds := make([][]curve, len(setups))
+	for round := range t.rounds {
+		for n, s := range inTurns(round, setups) {
+			start := curve{setup: s}
+			if round > 0 {
+				start = rounds[n][round-1].lightLoads()
+			}
+			rounds[n] = append(rounds[n], ramp(t, start))
+		}
+	}
+	return rounds
+}
+
+// lightLoads returns the part of a curve that is so far from the limit that a further round need not repeat it.
+func (c curve) lightLoads() curve {
+	light := c.limit().users * 3 / 4
+	c.points = slices.DeleteFunc(slices.Clone(c.points), func(p point) bool { return p.users > light })
+	return c
+}
+
+func medianCurve(rounds []curve) curve {
+	byLimit := func(a, b curve) int { return a.limit().users - b.limit().users }
+	return slices.SortedFunc(slices.Values(rounds), byLimit)[len(rounds)/2]
+}
+
+// ramp continues a curve until two loads in a row are not held, since noise alone can spoil one.
+func ramp(t *trial, c curve) curve {
+	const mostUsers = 8000
+	t.onStage(c.setup, replay.Manner{}, func(st *stage) {
+		for missed := 0; missed < 2 && c.nextLoad() < mostUsers; {
+			st.resize(c.nextLoad())
+			p := st.measureFor(t.duration)
+			c.points = append(c.points, p)
+			if missed++; p.isHeld() {
+				missed = 0
+			}
+		}
+	})
+	return c
+}
+
+// nextLoad takes small steps once the servers' core is nearly full.
+func (c curve) nextLoad() (users int) {
+	if len(c.points) == 0 {
+		return 600 / (1 + c.setup.nodes)
+	}
+	last := c.points[len(c.points)-1]
+	if last.isHeld() && last.cores(last.serverCPU) < 0.75 {
+		return last.users * 4 / 3
+	}
+	return last.users + max(last.users/8, replay.RoomSize)
+}
