@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/filehttp"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
@@ -111,7 +112,7 @@ func (x fileRequest) serve(from *files.Service) {
 		x.turnAway(no)
 		return
 	}
-	access := from.For(files.Client{Room: x.room, ID: x.client, Grant: grant, Address: x.address})
+	access := driver.FilesOf(from, driver.Page{Room: x.room, ID: x.client, Grant: grant, Address: x.address})
 	switch {
 	case x.r.Method == http.MethodPut:
 		x.upload(access)
@@ -122,7 +123,7 @@ func (x fileRequest) serve(from *files.Service) {
 	}
 }
 
-func (x fileRequest) upload(access files.Access) {
+func (x fileRequest) upload(access driver.PageFiles) {
 	info, created, err := access.Put(x.r.Context(), x.file, filehttp.Body(x.w, x.r), x.r.ContentLength)
 	if err != nil {
 		x.refuse(x.report(err))
@@ -133,7 +134,7 @@ func (x fileRequest) upload(access files.Access) {
 	_ = json.NewEncoder(x.w).Encode(info) // the page may be gone
 }
 
-func (x fileRequest) probe(access files.Access) {
+func (x fileRequest) probe(access driver.PageFiles) {
 	size, err := strconv.ParseInt(x.size, 10, 64)
 	if err != nil || size < 0 {
 		x.turnAway(&refusal{reason: badRequest, text: "size must be a number of bytes"})
@@ -146,7 +147,7 @@ func (x fileRequest) probe(access files.Access) {
 	x.w.WriteHeader(http.StatusNoContent)
 }
 
-func (x fileRequest) download(access files.Access) {
+func (x fileRequest) download(access driver.PageFiles) {
 	content, info, err := access.Open(x.r.Context(), x.file)
 	if err != nil {
 		x.refuse(x.report(err))

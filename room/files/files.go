@@ -1,8 +1,8 @@
 // Package files keeps the files of rooms, such as a board's images. A file is bytes under an id that its uploader
 // chooses, and it never changes.
 //
-// Files are stored where their room is: in a store.File, a store.Memory or an archive. A [Service] is for backends, and
-// [Service.For] holds a page to the room's bans and grants. wsconn.Server.ServeFile serves pages, and
+// Files are stored where their room is: in a store.File, a store.Memory or an archive. A [Service] is for backends.
+// wsconn.Server.ServeFile serves its files to pages, within the room's bans and grants, and
 // roomhttp.Config.Files adds files to the API. Deleting and erasing a room deal with its files even without a Service.
 package files
 
@@ -27,7 +27,7 @@ import (
 )
 
 // Reasons for refusing a call. Besides these and the errors of a [room.Host], a call may fail with [room.ErrDeleted],
-// [room.ErrNoMemory], [room.ErrNoSpace] and, for a page, [room.ErrBanned].
+// [room.ErrNoMemory] and [room.ErrNoSpace].
 var (
 	ErrBadID      = filestore.ErrBadID      // the id is not 1 to 128 of A-Z a-z 0-9 . _ -, or begins with a dot
 	ErrNoFile     = filestore.ErrNoFile     // the room has no such file
@@ -36,8 +36,6 @@ var (
 	ErrRoomFull   = filestore.ErrRoomFull   // the room would exceed Config.MaxRoomBytes, or 10,000 files
 	ErrIncomplete = filestore.ErrIncomplete // the bytes could not be read to their end; nothing is stored
 	ErrDamaged    = filestore.ErrDamaged    // a stored part of the file is missing or wrong
-	ErrReadOnly   = filestore.ErrReadOnly   // the page may not edit the room
-	ErrLimited    = filestore.ErrLimited    // the user has exceeded Config.MaxUploadsPerMinute
 )
 
 // Info describes a file. Its fields are:
@@ -71,6 +69,7 @@ type Config struct {
 // Service gives access to the files of a host's rooms, which need not exist yet. It is safe for concurrent use, and has
 // nothing to close.
 type Service struct {
+	servesPages
 	config  Config
 	host    driver.Host
 	limits  filestore.Limits
@@ -99,6 +98,7 @@ func New(c Config) (*Service, error) {
 		return nil, wrong("MaxUploadsPerMinute", "is negative")
 	}
 	s := &Service{config: c, host: host}
+	s.servesPages = s.accessOf
 	s.limits = filestore.Limits{File: cmp.Or(c.MaxFileBytes, 64<<20), Room: cmp.Or(c.MaxRoomBytes, 2<<30)}
 	s.speed = rate.NewLimiter(rate.Limit(cmp.Or(c.UploadBytesPerSecond, 16<<20)), filestore.PieceSize)
 	s.uploads.most = cmp.Or(c.MaxUploadsPerMinute, 600)

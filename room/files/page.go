@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"net/netip"
 	"strings"
 	"sync"
 	"time"
@@ -17,49 +16,38 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Client is a page that an authorizer has admitted to a room.
-type Client struct {
-	Room  string
-	ID    string
-	Grant room.Grant
-	// Address stands for the user in [Config.MaxUploadsPerMinute] if the grant names no subject.
-	Address netip.Addr
-}
+type servesPages = driver.ServesPages
 
-// Access is a client's way to its room's files. The client may read them if it could join the room now, and upload if it
-// could then edit.
-type Access struct {
+// access is the [driver.PageFiles] of one page.
+type access struct {
 	service *Service
-	client  Client
+	client  driver.Page
 	subject string
 }
 
-// For returns a client's access. It does no I/O.
-func (s *Service) For(c Client) Access { return Access{s, c, engine.AuthorOf(c.Grant)} }
+func (s *Service) accessOf(p driver.Page) driver.PageFiles {
+	return access{s, p, engine.AuthorOf(p.Grant)}
+}
 
-// Open is [Service.Open] for the client.
-func (a Access) Open(ctx context.Context, id string) (io.ReadCloser, Info, error) {
+func (a access) Open(ctx context.Context, id string) (io.ReadCloser, Info, error) {
 	return a.service.open(ctx, a.client.Room, id, a.mayRead)
 }
 
-// Put is [Service.Put] for the client. It may also return [ErrReadOnly] and [ErrLimited].
-func (a Access) Put(ctx context.Context, id string, body io.Reader, size int64) (_ Info, created bool, err error) {
+func (a access) Put(ctx context.Context, id string, body io.Reader, size int64) (_ Info, created bool, err error) {
 	if !a.service.uploads.allow(a.user(), 1) {
-		a.service.metrics.count(upload, 0, ErrLimited)
-		return Info{}, false, ErrLimited
+		a.service.metrics.count(upload, 0, filestore.ErrLimited)
+		return Info{}, false, filestore.ErrLimited
 	}
 	return a.service.put(ctx, a.client.Room, filestore.Upload{ID: id, Body: body, Size: size}, a.mayWrite)
 }
 
-// CanPut returns the refusal that an upload of this size would get now. A browser sees the answer to an upload only after
-// it has sent all bytes, so it asks first.
-func (a Access) CanPut(ctx context.Context, id string, size int64) error {
+func (a access) CanPut(ctx context.Context, id string, size int64) error {
 	r, err := a.service.enter(ctx, a.client.Room, a.mayWrite)
 	if err == nil {
 		err = r.Fits(ctx, id, size, a.service.limits)
 	}
 	if err == nil && !a.service.uploads.allow(a.user(), 0) {
-		err = ErrLimited
+		err = filestore.ErrLimited
 	}
 	if err != nil {
 		a.service.metrics.count(upload, 0, err)
@@ -68,16 +56,16 @@ func (a Access) CanPut(ctx context.Context, id string, size int64) error {
 }
 
 // user names whose uploads count together. All guests may have the address of one proxy, so each room counts its own.
-func (a Access) user() string { return cmp.Or(a.subject, a.client.Address.String()+" "+a.client.Room) }
+func (a access) user() string { return cmp.Or(a.subject, a.client.Address.String()+" "+a.client.Room) }
 
-func (a Access) mayRead(s driver.Standing) error {
+func (a access) mayRead(s driver.Standing) error {
 	if why := engine.RecordBars(s.Record, a.client.ID, a.subject, room.Clock(time.Now())); why != nil {
 		return engine.Barred(*why)
 	}
 	return nil
 }
 
-func (a Access) mayWrite(s driver.Standing) error {
+func (a access) mayWrite(s driver.Standing) error {
 	if err := a.mayRead(s); err != nil {
 		return err
 	}
@@ -94,10 +82,10 @@ func (a Access) mayWrite(s driver.Standing) error {
 		}
 	}
 	if g.Permission != room.ReadWrite {
-		return ErrReadOnly
+		return filestore.ErrReadOnly
 	}
 	if hasRoles && !set.Role(g.Role).Create && set.Role(g.Role).Change == "" { // no edit of this role could name a file
-		return ErrReadOnly
+		return filestore.ErrReadOnly
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/files"
@@ -15,12 +17,12 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-func (s *site) page(subject string, g room.Grant) files.Access {
+func (s *site) page(subject string, g room.Grant) driver.PageFiles {
 	g.Subject = subject
-	return s.For(files.Client{Room: "r", ID: "tab", Grant: g})
+	return driver.FilesOf(s.Service, driver.Page{Room: "r", ID: "tab", Grant: g})
 }
 
-func upload(t *testing.T, page files.Access) error {
+func upload(t *testing.T, page driver.PageFiles) error {
 	_, _, err := page.Put(t.Context(), "new", strings.NewReader("x"), 1)
 	return err
 }
@@ -39,14 +41,14 @@ func TestWhatAPageMayDo(t *testing.T) {
 		read, write error
 	}{
 		"a writer":           {grant: writer},
-		"a reader":           {grant: reader, write: files.ErrReadOnly},
-		"a role that reads":  {grant: room.Grant{Permission: room.ReadWrite, Roles: []string{"other", "guest"}}, write: files.ErrReadOnly},
-		"an unknown role":    {grant: room.Grant{Permission: room.ReadWrite, Role: "other"}, write: files.ErrReadOnly},
+		"a reader":           {grant: reader, write: filestore.ErrReadOnly},
+		"a role that reads":  {grant: room.Grant{Permission: room.ReadWrite, Roles: []string{"other", "guest"}}, write: filestore.ErrReadOnly},
+		"an unknown role":    {grant: room.Grant{Permission: room.ReadWrite, Role: "other"}, write: filestore.ErrReadOnly},
 		"a banned user":      {writer, room.Measure{Subject: "ada", Ban: true}, room.ErrBanned, room.ErrBanned},
 		"a banned client":    {writer, room.Measure{Client: "tab", Ban: true}, room.ErrBanned, room.ErrBanned},
 		"another user's ban": {writer, room.Measure{Subject: "bob", Ban: true}, nil, nil},
-		"a muted writer":     {writer, room.Measure{Subject: "ada", Permission: room.ReadOnly}, nil, files.ErrReadOnly},
-		"a granted role":     {writer, room.Measure{Subject: "ada", Role: new("guest")}, nil, files.ErrReadOnly},
+		"a muted writer":     {writer, room.Measure{Subject: "ada", Permission: room.ReadOnly}, nil, filestore.ErrReadOnly},
+		"a granted role":     {writer, room.Measure{Subject: "ada", Role: new("guest")}, nil, filestore.ErrReadOnly},
 		"a promoted reader":  {reader, room.Measure{Subject: "ada", Permission: room.ReadWrite}, nil, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -75,7 +77,7 @@ func TestTheRateOfUploads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := serve(t, room.Config{Storage: new(store.Memory)}, files.Config{MaxUploadsPerMinute: 2})
 		ada := s.page("ada", writer)
-		for _, want := range []error{nil, nil, files.ErrLimited} {
+		for _, want := range []error{nil, nil, filestore.ErrLimited} {
 			is(t, ada.CanPut(t.Context(), "new", 1), want)
 			is(t, upload(t, ada), want)
 		}

@@ -133,12 +133,12 @@ func (o *Outbox) makeLocked(q *outQueue, lane int) (e outEntry) {
 // keptItems is the largest capacity that an empty lane keeps. It holds the outputs of one round of appends.
 const keptItems = 512
 
-// entrySize returns about how long an entry of the first items will be.
+// entrySize returns enough bytes for an entry of the first items.
 func entrySize(items []outItem) (size int) {
 	const head = 4 // an item's kind and length
 	for n := range items {
 		if n > 0 && size+items[n].size() > maxEntry {
-			return min(size+head+items[n].size(), max(size, maxEntry+head))
+			return max(size, maxEntry+head) // real heads may be shorter, so that more items fit
 		}
 		size += head + items[n].size()
 	}
