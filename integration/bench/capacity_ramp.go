@@ -112,13 +112,13 @@ func ramp(t *trial, c curve) curve {
 	return c
 }
 
-// nextLoad takes small steps once the servers' core is nearly full.
+// nextLoad takes small steps once the servers' core is mostly busy.
 func (c curve) nextLoad() (users int) {
 	if len(c.points) == 0 {
 		return 600 / (1 + c.setup.nodes)
 	}
 	last := c.points[len(c.points)-1]
-	if last.isHeld() && last.cores(last.serverCPU) < 0.75 {
+	if last.isHeld() && last.cores(last.serverCPU) < 0.65 {
 		return last.users * 4 / 3
 	}
 	return last.users + max(last.users/8, replay.RoomSize)

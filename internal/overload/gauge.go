@@ -1,12 +1,11 @@
 // Package overload measures how far a node is behind, and decides how much less it does until it has caught up.
 //
 // The measure is lag: how long a ready socket waits for a CPU, or how long an append waits for Redis. A rate of
-// messages would not do, since the same rate is light for one machine and too much for another. Neither lag includes
-// a delay that the node adds on purpose, so doing less does not look like more load.
+// messages would not do, since the same rate is light for one machine and too much for another. Doing less must not
+// look like more load, so the delays and the bursts that batching causes do not count.
 package overload
 
 import (
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +27,7 @@ type Gauge struct {
 
 	mu        sync.Mutex
 	node      average
+	standing  standingLag
 	redis     average
 	round     time.Duration // the longest of the recent round trips to Redis
 	roundEnds time.Time     // when that round trip stops being recent
@@ -90,6 +90,7 @@ func (g *Gauge) Sample(waited, elapsed time.Duration) {
 		g.round = 0
 	}
 	g.node.add(waited, elapsed)
+	g.standing.add(waited, elapsed)
 	// Redis's reply waits for the node like any other input, and often for more than one read.
 	g.redis.add(max(0, g.round-3*g.node.lag-distantRedis)/2, elapsed)
 	_, lag := g.worstLocked()
@@ -120,28 +121,16 @@ func (g *Gauge) worstLocked() (Cause, time.Duration) {
 	if g.redis.lag > 5*g.node.lag {
 		return Redis, g.redis.lag
 	}
-	return Node, max(g.node.lag, g.redis.lag)
+	return Node, max(g.standing.limit(g.node.lag), g.redis.lag)
 }
 
 func (g *Gauge) reset() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.node = average{}
+	g.standing = standingLag{}
 	g.redis = average{}
 	g.strained = 0
 	g.exhausted = 0
 	g.level.Store(0)
-}
-
-// average is a moving average of a lag.
-type average struct{ lag time.Duration }
-
-// memory is the time in which a sample's weight falls to a third.
-const memory = 250 * time.Millisecond
-
-// add limits what one sample can do, since a single pause, as for a garbage collection, is no overload.
-func (a *average) add(sample, elapsed time.Duration) {
-	sample = min(sample, 3*a.lag+5*ms)
-	weight := 1 - math.Exp(-float64(min(elapsed, memory/2))/float64(memory))
-	a.lag += time.Duration(weight * float64(sample-a.lag))
 }

@@ -112,3 +112,17 @@ func TestShortOverloadDoesNotSlowEdits(t *testing.T) {
 		}
 	})
 }
+
+func TestNodeThatRestsBetweenBurstsKeepsEveryMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var n node
+		n.run(5*time.Second, 40*ms, ms)
+		for range 250 {
+			n.run(2*samplePause, 15*ms, ms)
+			n.run(samplePause, 0, ms)
+		}
+		if now := n.Level(); now.Batch == 0 || now.Presence > 0 {
+			t.Errorf("want batches and no merging, got %+v", now)
+		}
+	})
+}

@@ -34,6 +34,9 @@ var levels = []Level{
 	{from: 60 * ms, Batch: 96 * ms, Gather: 150 * ms, GatherPresence: 150 * ms, Presence: SlowestPresence, Edits: 200 * ms, Overloaded: true},
 }
 
+// lastSmooth is the last level at which cursors keep every move.
+const lastSmooth = 2
+
 // firstOverloaded is the last level that costs edits nothing more. A garbage collection may bring a node this far, but no further.
 const firstOverloaded = 4
 
