@@ -27,9 +27,10 @@ type senderState struct {
 }
 
 // An edge confirms delivered entries after confirmPause or confirmBytes, or sooner on request. The
-// owner may have more than that in flight; see maxFlyingLarge.
+// owner may have more than that in flight; see maxFlyingLarge. The pause is long, because links grow with
+// the square of the nodes. It is shorter with a short lease; see [Outbox.patience].
 const (
-	confirmPause = 50 * time.Millisecond
+	confirmPause = 200 * time.Millisecond
 	confirmBytes = 64 << 10
 )
 
@@ -96,7 +97,7 @@ func (x *Inbox) Serve(conn *rawtcp.Conn, in *bufio.Reader, line []byte) {
 	defer cancel()
 	unconfirmed, many := 0, make(chan struct{}, 1)
 	confirming.Go(func() {
-		for flow.Until(ctx, due) && flow.Sleep(ctx, confirmPause, many) {
+		for flow.Until(ctx, due) && flow.Sleep(ctx, min(confirmPause, x.config.LeaseTTL/10), many) {
 			if l.Send(x.config.LeaseTTL, peer.Record{Kind: peer.Confirm, Number: h.number()}) != nil {
 				cancel()
 			}

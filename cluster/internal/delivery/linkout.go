@@ -158,12 +158,18 @@ func (o *Outbox) takeLocked(q *outQueue) (list []peer.Record) {
 func (o *Outbox) postpone(q *outQueue) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	wait := replog.PresenceWait - time.Since(q.wrote)
+	wait := o.presenceWait() - time.Since(q.wrote)
 	if wait <= 0 || q.waiting[laneSmall] > maxBrief/2 || !q.brief() {
 		return false
 	}
 	q.soon.Reset(wait)
 	return true
+}
+
+// presenceWait lasts into the next round of appends on a node that batches, since that round writes to most links anyway.
+func (o *Outbox) presenceWait() time.Duration {
+	const longest = 32 * time.Millisecond
+	return min(max(replog.PresenceWait, o.env.Load.Level().Batch*3/2), longest)
 }
 
 // maxBrief is the most bytes that a sender writes from its own goroutine.

@@ -31,8 +31,8 @@
 // Besides, an edge that has only presence for a partition appends at most every 8 ms, or every 30 ms when
 // many cursors move. They then cost Redis little more than one. make bench-cluster measures the cost.
 //
-// A node that is behind begins its round trips on a tick, for edits too; package overload sets its length. Package
-// pacing then also merges a session's cursor moves before they get here.
+// A node that is behind begins its round trips on a tick, for edits too; package overload sets its length. Outputs of
+// presence then wait for the next tick. Further behind, package pacing merges a session's cursor moves before they get here.
 //
 // # Large messages
 //
