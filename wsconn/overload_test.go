@@ -55,7 +55,7 @@ func TestOverloadedServerPacesItsSocketsAndRefusesNewOnes(t *testing.T) {
 		g := next(t, rooms.guests)
 		synctest.Wait()
 		for range 100 {
-			load.Sample(time.Second, time.Second)
+			load.Sample(overload.Wait{ForCPU: time.Second}, time.Second)
 		}
 
 		near, _ := net.Pipe()

@@ -18,19 +18,19 @@ func (a *average) add(sample, elapsed time.Duration) {
 	a.lag += time.Duration(weight * float64(sample-a.lag))
 }
 
-// standingLag is the lag that lasts for three samples in a row. A node that batches works in bursts, during which sockets
-// wait. It keeps up all the same, as long as it is idle between them.
+// standingLag counts a queue only if it lasts for three samples in a row. A node that batches works in bursts, during
+// which sockets wait. It keeps up all the same, as long as it is idle between them.
 type standingLag struct {
 	recent, longer average // without the longer one, a node near its limit would relax at every lull
 	earlier        [2]time.Duration
 }
 
-func (s *standingLag) add(sample, elapsed time.Duration) {
+func (s *standingLag) add(w Wait, elapsed time.Duration) {
 	const slower = 10
-	least := min(sample, s.earlier[0], s.earlier[1])
+	least := w.ForCPU + min(w.InQueue, s.earlier[0], s.earlier[1])
 	s.recent.add(least, elapsed)
 	s.longer.add(least, elapsed/slower)
-	s.earlier = [2]time.Duration{sample, s.earlier[0]}
+	s.earlier = [2]time.Duration{w.InQueue, s.earlier[0]}
 }
 
 // limit returns how much of the mean lag counts. Bursts alone only keep a node batching. On a node without idle time, at

@@ -82,15 +82,21 @@ const distantRedis = 10 * time.Millisecond
 // lasting is how long an overload goes on before edits are slowed down for it.
 const lasting = 750 * time.Millisecond
 
+// Wait is the time until a ready socket is read.
+type Wait struct {
+	ForCPU  time.Duration // until the process gets to run
+	InQueue time.Duration // behind the node's other work
+}
+
 // Sample records how long a ready socket has just waited. elapsed is the time since the last sample.
-func (g *Gauge) Sample(waited, elapsed time.Duration) {
+func (g *Gauge) Sample(w Wait, elapsed time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if time.Now().After(g.roundEnds) {
 		g.round = 0
 	}
-	g.node.add(waited, elapsed)
-	g.standing.add(waited, elapsed)
+	g.node.add(w.ForCPU+w.InQueue, elapsed)
+	g.standing.add(w, elapsed)
 	// Redis's reply waits for the node like any other input, and often for more than one read.
 	g.redis.add(max(0, g.round-3*g.node.lag-distantRedis)/2, elapsed)
 	_, lag := g.worstLocked()

@@ -19,7 +19,7 @@ func (n *node) run(d, socketWait, redisRound time.Duration) {
 	for range d / samplePause {
 		time.Sleep(samplePause)
 		n.Appended(redisRound)
-		n.Sample(socketWait, samplePause)
+		n.Sample(Wait{InQueue: socketWait}, samplePause)
 		n.review(samplePause, slog.New(slog.NewTextHandler(&n.log, nil)))
 	}
 }
@@ -62,7 +62,7 @@ func TestGaugeNamesTheCause(t *testing.T) {
 func TestOnePauseIsNoOverload(t *testing.T) {
 	var g Gauge
 	g.Appended(5 * time.Second)
-	if g.Sample(5*time.Second, 5*time.Second); g.Level().Presence > 0 || g.Refuses() {
+	if g.Sample(Wait{ForCPU: 5 * time.Second}, 5*time.Second); g.Level().Presence > 0 || g.Refuses() {
 		t.Errorf("%+v", g.Level())
 	}
 }

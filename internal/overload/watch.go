@@ -52,7 +52,7 @@ func (g *Gauge) sampleWindow(ctx context.Context, p probe) {
 			return
 		}
 		late := max(0, time.Since(began)-pause-timerSlack)
-		g.Sample(late+p.wait(), time.Since(began))
+		g.Sample(Wait{ForCPU: late, InQueue: p.wait()}, time.Since(began))
 	}
 }
 

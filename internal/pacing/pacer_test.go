@@ -36,7 +36,7 @@ func newEnds(lag time.Duration) *ends {
 
 func (e *ends) lag(d time.Duration) {
 	for range 100 {
-		e.pacer.Load.Sample(d, time.Second)
+		e.pacer.Load.Sample(overload.Wait{ForCPU: d}, time.Second)
 	}
 }
 
