@@ -469,7 +469,7 @@ bench-cluster: build ## benchmark three nodes that share a Redis (BENCH='--round
 	cd integration && go run ./bench cluster --weft $(abspath $(BIN)) $(BENCH)
 
 .PHONY: bench-capacity
-bench-capacity: build ## find the users that one core holds, and play overloads (20 min; BENCH='--help' for options)
+bench-capacity: build ## find the users that one core holds, and play overloads (30 min; BENCH='--help' for options)
 	cd integration && go run ./bench capacity --weft $(abspath $(BIN)) $(BENCH)
 
 .PHONY: bench-archive

@@ -12,6 +12,7 @@ const (
 	panelWidth, panelHeight = 190.0, 200.0
 	panelGap                = 30.0
 	chartLeft, chartTop     = 60.0, 60.0
+	legendWidth             = 140.0
 	decades                 = 3 // from 1 ms
 )
 
@@ -34,12 +35,12 @@ func drawCurves(curves []curve, buildName func(setup) string) []byte {
 		perPanel = len(curves)
 	}
 	var d drawing
-	const width, height = chartLeft + 4*(panelWidth+panelGap), chartTop + panelHeight + 45
+	const width, height = chartLeft + 4*(panelWidth+panelGap), chartTop + panelHeight + 70
 	fmt.Fprintf(&d, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %.0f %.0f" font-family="sans-serif" font-size="12">`+"\n", width, height)
 	d.WriteString(`<rect width="100%" height="100%" fill="white"/>` + "\n")
 	d.text(8, 20, "start", "black", "An edit's p99")
 	for n, c := range curves[:perPanel] {
-		d.text(chartLeft+float64(n+1)*(panelWidth+panelGap), 20, "start", lineColors[n], fmt.Sprintf("● %s build, %s", buildName(c.setup), c.setup.client()))
+		d.text(chartLeft+float64(n)*legendWidth, height-8, "start", lineColors[n], fmt.Sprintf("● %s build, %s", buildName(c.setup), c.setup.client()))
 	}
 	for n := range decades + 1 {
 		d.text(chartLeft-6, latencyY(math.Pow10(n))+4, "end", "black", whole(math.Pow10(n))+" ms")
@@ -54,7 +55,7 @@ func drawCurves(curves []curve, buildName func(setup) string) []byte {
 }
 
 func (d *drawing) panel(left float64, curves []curve) {
-	const roundTo = 200
+	const roundTo = 100
 	most := slices.Max(collect(curves, func(c curve) int { return c.points[len(c.points)-1].users }))
 	most += roundTo - most%roundTo
 	x := func(users int) float64 { return left + panelWidth*float64(users)/float64(most) }

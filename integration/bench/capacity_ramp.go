@@ -121,5 +121,5 @@ func (c curve) nextLoad() (users int) {
 	if last.isHeld() && last.cores(last.serverCPU) < 0.65 {
 		return last.users * 4 / 3
 	}
-	return last.users + max(last.users/8, replay.RoomSize)
+	return last.users + max(last.users/8, 4*replay.RoomSize)
 }

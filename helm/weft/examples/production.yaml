@@ -20,8 +20,8 @@ autoscaling:
   minReplicas: 3
   # Check that your Redis carries this many busy nodes: see Sizing in docs/operate.md.
   maxReplicas: 10
-  # Half of what one core holds: 300 active users, who send 12.8 messages a second each.
-  targetMessagesPerSecond: 3840
+  # Half of what one core holds: 200 active users, who send 12.8 messages a second each. Multiply it by a node's cores.
+  targetMessagesPerSecond: 2560
   # Idle pages send nothing, but take memory.
   targetConnections: 20000
   targetCPUUtilizationPercentage: 0
