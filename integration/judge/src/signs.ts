@@ -153,10 +153,12 @@ export function hiddenByRefusedEdit({ key, field, actual, expected, unchanged, b
   return unchanged || (!before.view[key] && !equal(actual, refused[field]))
 }
 
-/** The page has resent a lost component without the link to its lock, which an offline edit has replaced. To the room, that is a creation like any other. */
+/** The page has resent a lost entity without the link to its lock, which an offline edit has replaced. To the room, that is a creation like any other. */
 export function resentOutsideLock(finding: RoomFinding): boolean {
   const { key, field, actual, before, answer } = finding
-  return field === '_exists' && actual === true && !before.view[key] && hidLostLock({ ...finding, field: 'to', actual: answer?.[key]?.to })
+  const place = `${idOf(key)}/Place`
+  const isResent = field === '_exists' && actual === true && !before.view[key] && !before.view[place]
+  return isResent && hidLostLock({ ...finding, key: place, field: 'to', actual: answer?.[place]?.to })
 }
 
 /** The page has cleared or deleted a lost lock offline, or a lost link to a lock. So the room has never learned of the lock, and has taken the page's edits. */
