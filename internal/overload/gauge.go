@@ -124,10 +124,11 @@ func (g *Gauge) Refuses() bool {
 
 // worstLocked blames Redis only if the node itself is far less behind: a node that is short of CPU also reads replies late.
 func (g *Gauge) worstLocked() (Cause, time.Duration) {
-	if g.redis.lag > 5*g.node.lag {
+	own := g.standing.limit(g.node.lag)
+	if g.redis.lag > 5*own {
 		return Redis, g.redis.lag
 	}
-	return Node, max(g.standing.limit(g.node.lag), g.redis.lag)
+	return Node, max(own, g.redis.lag)
 }
 
 func (g *Gauge) reset() {

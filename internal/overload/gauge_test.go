@@ -126,3 +126,16 @@ func TestNodeThatRestsBetweenBurstsKeepsEveryMove(t *testing.T) {
 		}
 	})
 }
+
+func TestBurstsDoNotHideASlowRedis(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var n node
+		for range 250 {
+			n.run(samplePause, 12*ms, 70*ms)
+			n.run(samplePause, 0, 70*ms)
+		}
+		if cause := n.Overloaded(); cause != Redis {
+			t.Errorf("the cause is %q", cause)
+		}
+	})
+}
