@@ -4,6 +4,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -21,9 +24,35 @@ func capacityFlags(flags *flag.FlagSet, o *options) func() error {
 	flags.StringVar(&o.chart, "chart", "", "an SVG `file` for latency against users")
 	flags.BoolVar(&o.compression, "compression", false, "users compress every message, as browsers do; they then need a second core")
 	return func() error {
-		return errors.Join(inRange("rounds", o.rounds, 1, 15), inRange("limit", o.users, 0, 5000), inRange("duration", o.duration, time.Second, time.Minute),
+		return errors.Join(inRange("rounds", o.rounds, 1, 15), checkLimit(o), checkPaths(o), inRange("duration", o.duration, time.Second, time.Minute),
 			inRange("overload-for", o.overloadFor, 3*time.Second, 10*time.Minute))
 	}
+}
+
+func checkLimit(o *options) error {
+	switch {
+	case o.chart != "" && !o.findsLimits():
+		return errors.New("--chart draws the search for the limits, which --limit and --only crowd leave out")
+	case o.users == 0:
+		return nil
+	case slices.Contains(o.only, "sizes"):
+		return errors.New("--only sizes measures the limits, so it takes no --limit")
+	}
+	return inRange("limit", o.users, 2*replay.RoomSize, 5000)
+}
+
+func (o *options) findsLimits() bool { return o.users == 0 && !slices.Equal(o.only, []string{"crowd"}) }
+
+// checkPaths finds the mistakes that would otherwise show only after minutes of measuring.
+func checkPaths(o *options) error {
+	const hint = "under make, a relative path starts in the folder integration"
+	if _, err := exec.LookPath(o.against); o.against != "" && err != nil {
+		return fmt.Errorf("--against: %w; %s", err, hint)
+	}
+	if _, err := os.Stat(filepath.Dir(o.chart)); err != nil {
+		return fmt.Errorf("--chart: %w; %s", err, hint)
+	}
+	return nil
 }
 
 // runCapacity raises the users until the servers no longer hold them, and then plays loads that are relative to that limit.
@@ -31,7 +60,7 @@ func runCapacity(t *trial) {
 	fmt.Printf("%s. All nodes and Redis (AOF, everysec) share one core. Load of the machine before: %s.\n", describeMachine(), loadAverage())
 	leaveFirstCore(t)
 	limit := t.users
-	if limit == 0 {
+	if t.findsLimits() {
 		limit = measureLimits(t)
 	}
 	if t.selects("half") {
