@@ -7,23 +7,24 @@ redis:
 gossip:
   existingSecret: weft-gossip
 
+# For more than 2000 active users, multiply the resources and both targets by the same number.
 # There is no CPU limit, because throttling stalls every room of a node.
 resources:
   requests:
     cpu: "1"
-    memory: 1Gi
+    memory: 2Gi
   limits:
-    memory: 1Gi
+    memory: 2Gi
 
 autoscaling:
   enabled: true
   minReplicas: 3
-  # Check that your Redis carries this many busy nodes: see Sizing in docs/operate.md.
+  # Ten busy nodes nearly fill a single Redis: see Sizing in docs/operate.md.
   maxReplicas: 10
-  # Half of what one core holds: 200 active users, who send 12.8 messages a second each. Multiply it by a node's cores.
+  # Half of what one core holds: 200 active users, who send 12.8 messages a second each.
   targetMessagesPerSecond: 2560
-  # Idle pages send nothing, but take memory.
-  targetConnections: 20000
+  # Idle pages send nothing, but their boards take memory: about 2Gi for this many pages.
+  targetConnections: 2400
   targetCPUUtilizationPercentage: 0
 
 settings:
