@@ -112,7 +112,7 @@ func (x fileRequest) serve(from *files.Service) {
 		x.turnAway(no)
 		return
 	}
-	access := driver.FilesOf(from, driver.Page{Room: x.room, ID: x.client, Grant: grant, Address: x.address})
+	access := driver.FilesOf(from, driver.Page{Room: x.room, ID: x.client, Grant: grant, Address: x.address.String()})
 	switch {
 	case x.r.Method == http.MethodPut:
 		x.upload(access)

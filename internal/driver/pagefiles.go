@@ -3,7 +3,6 @@ package driver
 import (
 	"context"
 	"io"
-	"net/netip"
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/filestore"
@@ -15,7 +14,7 @@ type Page struct {
 	ID    string
 	Grant engine.Grant
 	// Address stands for the user in the limit on uploads if the grant names no subject.
-	Address netip.Addr
+	Address string
 }
 
 // PageFiles is a page's way to its room's files. The page may read them if it could join the room now, and upload if it

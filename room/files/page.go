@@ -56,7 +56,7 @@ func (a access) CanPut(ctx context.Context, id string, size int64) error {
 }
 
 // user names whose uploads count together. All guests may have the address of one proxy, so each room counts its own.
-func (a access) user() string { return cmp.Or(a.subject, a.client.Address.String()+" "+a.client.Room) }
+func (a access) user() string { return cmp.Or(a.subject, a.client.Address+" "+a.client.Room) }
 
 func (a access) mayRead(s driver.Standing) error {
 	if why := engine.RecordBars(s.Record, a.client.ID, a.subject, room.Clock(time.Now())); why != nil {
