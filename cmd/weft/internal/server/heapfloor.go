@@ -78,7 +78,7 @@ func (f *heapFloor) adjustLocked() {
 		want = percentFor(f.bytes, s[0].Value.Uint64(), s[1].Value.Uint64()+s[2].Value.Uint64())
 	}
 	// Setting it briefly stops the world, so small differences are left alone.
-	if want != f.percent && (want == f.idlePercent || max(want-f.percent, f.percent-want) > f.percent/10) {
+	if want != f.percent && (want == f.idlePercent || want == defaultPercent || max(want-f.percent, f.percent-want) > f.percent/10) {
 		f.percent = want
 		debug.SetGCPercent(want)
 	}
