@@ -95,16 +95,14 @@ func measureHalfLoad(t *trial, users int) {
 	for round := range t.rounds {
 		for n, s := range inTurns(round, setups) {
 			t.onStage(s, replay.Manner{}, func(st *stage) {
-				st.resize(users)
-				points[n] = append(points[n], st.measureFor(t.duration))
+				points[n] = append(points[n], st.measureAt(users))
 			})
 		}
 	}
 	printHead(fmt.Sprintf("%d users, the median of %d rounds:", points[0][0].users, t.rounds),
 		"servers", "build", "edits p50 / p99, ms", "cursor moves a second", "CPU for a frame, µs (Redis's part)")
 	for n, s := range setups {
-		slices.SortFunc(points[n], func(a, b point) int { return int(a.serverCPU - b.serverCPU) })
-		p := points[n][t.rounds/2]
+		p := medianRound(points[n], func(p point) time.Duration { return p.serverCPU })
 		printRow(s.servers(), t.buildName(s), p.editTimes(), whole(p.cursorRate()), p.cost())
 	}
 }
@@ -114,8 +112,7 @@ func measureCrowdedRoom(t *trial) {
 	printHead(fmt.Sprintf("One room of %d moving cursors, on three nodes:", cursors), "build", "client", "kB a second to each page", "cursor moves a second", "cursors p99, ms")
 	for _, s := range t.setupsOf(3) {
 		t.onStage(s, replay.Manner{RoomSize: cursors, OnlyCursor: true}, func(st *stage) {
-			st.resize(cursors)
-			p := st.measureFor(t.duration)
+			p := st.measureAt(cursors)
 			printRow(t.buildName(s), s.client(), whole(float64(p.Bytes)/1000/cursors/p.Duration.Seconds()),
 				fmt.Sprintf("%.1f", p.cursorRate()), whole(millis(percentile(p.Cursors, 99))))
 		})

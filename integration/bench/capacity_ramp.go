@@ -13,6 +13,8 @@ const (
 	// A load is held if an edit's p99 and the cursors' moves a second are within these.
 	slowEdit     = 100 * time.Millisecond
 	smoothCursor = 10
+
+	smallestStep = 4 * replay.RoomSize
 )
 
 // curve is the measurements of one setup, by rising users.
@@ -44,12 +46,13 @@ func measureLimits(t *trial) (users int) {
 	printHead(fmt.Sprintf("The most active users with an edit's p99 within 100 ms, and cursors ten times a second, in the median of %d rounds:", t.rounds),
 		"servers", "build", "client", "users", "in each round", "edits p50 / p99, ms", "cursor moves a second", "CPU for a frame, µs (Redis's part)", "the users' cores")
 	var curves []curve
+	usersOf := func(c curve) int { return c.limit().users }
 	for _, nodes := range sizes {
 		for _, rounds := range rampInTurns(t, t.setupsOf(nodes)) {
-			c := medianCurve(rounds)
+			c := medianRound(rounds, usersOf)
 			curves = append(curves, c)
 			s, p := c.setup, c.limit()
-			limits := collect(rounds, func(c curve) int { return c.limit().users })
+			limits := collect(rounds, usersOf)
 			printRow(s.servers(), t.buildName(s), s.client(), fmt.Sprint(p.users), fmt.Sprint(limits), p.editTimes(), whole(p.cursorRate()),
 				p.cost(), fmt.Sprintf("%.2f", p.cores(p.ownCPU)))
 			switch s {
@@ -78,37 +81,39 @@ func rampInTurns(t *trial, setups []setup) [][]curve {
 			if round > 0 {
 				start = rounds[n][round-1].lightLoads()
 			}
-			rounds[n] = append(rounds[n], ramp(t, start))
+			t.onStage(s, replay.Manner{}, func(st *stage) {
+				rounds[n] = append(rounds[n], start.ramp(st.measureAt))
+			})
 		}
 	}
 	return rounds
 }
 
 // lightLoads returns the part of a curve that is so far from the limit that a further round need not repeat it.
-func (c curve) lightLoads() curve {
-	light := c.limit().users * 3 / 4
-	c.points = slices.DeleteFunc(slices.Clone(c.points), func(p point) bool { return p.users > light })
+func (c curve) lightLoads() curve { return c.upTo(c.limit().users * 3 / 4) }
+
+func (c curve) upTo(users int) curve {
+	c.points = slices.DeleteFunc(slices.Clone(c.points), func(p point) bool { return p.users > users })
 	return c
 }
 
-func medianCurve(rounds []curve) curve {
-	byLimit := func(a, b curve) int { return a.limit().users - b.limit().users }
-	return slices.SortedFunc(slices.Values(rounds), byLimit)[len(rounds)/2]
-}
-
 // ramp continues a curve until two loads in a row are not held, since noise alone can spoil one.
-func ramp(t *trial, c curve) curve {
+// If it has held none by then, it steps down until it does. So the limit is never one of the points that it was given.
+func (c curve) ramp(measure func(users int) point) curve {
 	const mostUsers = 8000
-	t.onStage(c.setup, replay.Manner{}, func(st *stage) {
-		for missed := 0; missed < 2 && c.nextLoad() < mostUsers; {
-			st.resize(c.nextLoad())
-			p := st.measureFor(t.duration)
-			c.points = append(c.points, p)
-			if missed++; p.isHeld() {
-				missed = 0
-			}
+	var own curve
+	for missed := 0; missed < 2 && own.limit().users < mostUsers; {
+		p := measure(c.nextLoad())
+		c.points, own.points = append(c.points, p), append(own.points, p)
+		if missed++; p.isHeld() {
+			missed = 0
 		}
-	})
+	}
+	for own.limit().users == 0 && own.points[0].users >= 2*smallestStep {
+		lowest := own.points[0].users
+		own.points = slices.Insert(own.points, 0, measure(lowest-max(lowest/9, smallestStep)))
+	}
+	c.points = append(c.upTo(own.points[0].users-1).points, own.points...)
 	return c
 }
 
@@ -121,5 +126,5 @@ func (c curve) nextLoad() (users int) {
 	if last.isHeld() && last.cores(last.serverCPU) < 0.65 {
 		return last.users * 4 / 3
 	}
-	return last.users + max(last.users/8, 4*replay.RoomSize)
+	return last.users + max(last.users/8, smallestStep)
 }

@@ -124,6 +124,11 @@ func (p point) cost() string {
 
 func (p point) cores(cpu time.Duration) float64 { return cpu.Seconds() / p.Duration.Seconds() }
 
+func (s *stage) measureAt(users int) point {
+	s.resize(users)
+	return s.measureFor(s.duration)
+}
+
 func (s *stage) measureFor(d time.Duration) point { return s.measure(func() { s.sleep(d) }) }
 
 func (s *stage) measure(during func()) point {
