@@ -71,10 +71,6 @@ func TestOverloadedServerPacesItsSocketsAndRefusesNewOnes(t *testing.T) {
 		move := func(x int) string {
 			return fmt.Sprintf(`{"type":"patch","messageId":"%d","ephemeralPatches":%s}`, x, cursorAt(x))
 		}
-		for range 10 { // a few moves are never merged
-			client.send(move(0))
-			g.expect(t, move(0))
-		}
 		for x := range 3 {
 			client.send(move(x))
 		}

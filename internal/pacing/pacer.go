@@ -43,7 +43,6 @@ type Pacer struct {
 	held     *held
 	passedAt time.Time
 	movers   int // about how many cursors of the room are moving
-	spared   int // moves that came too soon, and passed anyway
 	told     pace
 	toldAt   time.Time
 
@@ -89,8 +88,6 @@ const (
 	grace = 50 * time.Millisecond
 	// tellEvery is the least time between two pace messages.
 	tellEvery = 500 * time.Millisecond
-	// fewMoves is how many moves may come too soon before any is held. A session that sends so few is no moving cursor.
-	fewMoves = 10
 	// mostMerged and longestID bound the ids of one merged move.
 	mostMerged = 64
 	longestID  = 80
@@ -136,10 +133,6 @@ func (p *Pacer) beginInterval() {
 func (p *Pacer) hold(text []byte) (isHeld bool) {
 	withMove(text, func(m *protocol.Message) {
 		if m.ID == nil || len(m.ID) > longestID || p.owed.isFull() {
-			return
-		}
-		if p.spared < fewMoves {
-			p.spared++
 			return
 		}
 		if p.held == nil {

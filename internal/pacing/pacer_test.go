@@ -29,7 +29,7 @@ type ends struct {
 
 func newEnds(lag time.Duration) *ends {
 	e := new(ends)
-	e.pacer = &Pacer{Socket: e, Load: new(overload.Gauge), Tasks: new(sync.WaitGroup), spared: fewMoves}
+	e.pacer = &Pacer{Socket: e, Load: new(overload.Gauge), Tasks: new(sync.WaitGroup)}
 	e.lag(lag)
 	return e
 }
