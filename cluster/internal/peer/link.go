@@ -34,7 +34,9 @@ const (
 	// firstRecord limits the size of each end's first record, which holds only a number and whose
 	// sender is not yet authenticated.
 	firstRecord = 64
-	keepBuffer  = 64 << 10 // largest buffer that a link keeps between records
+	// keepBuffer is the largest buffer that a link keeps between records. A busy node writes several full entries at once.
+	keepBuffer = 256 << 10
+	readBuffer = 64 << 10
 )
 
 // Record is one message on a link.
@@ -212,7 +214,7 @@ func Dial(ctx context.Context, addr, self, edge string, secret func(context.Cont
 	if _, err := fmt.Fprintf(&conn, "%s%s %x\n", linkHello, self, nonces); err != nil {
 		return nil, 0, err
 	}
-	r := bufio.NewReaderSize(&conn, 64<<10)
+	r := bufio.NewReaderSize(&conn, readBuffer)
 	greeting, err := r.ReadSlice('\n')
 	if err != nil {
 		return nil, 0, err
@@ -271,6 +273,6 @@ func Accept(ctx context.Context, conn *rawtcp.Conn, r *bufio.Reader, line []byte
 	if r, err := l.Receive(); err != nil || r.Kind != Confirm {
 		return nil, "", errors.Join(ErrBroken, err)
 	}
-	l.r = bufio.NewReaderSize(r, keepBuffer) // allocated only after authentication
+	l.r = bufio.NewReaderSize(r, readBuffer) // allocated only after authentication
 	return l, owner, conn.SetDeadline(time.Time{})
 }
