@@ -2,6 +2,7 @@ package replog
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"time"
 )
@@ -107,16 +108,7 @@ func (c *Cursor) Forwarded(e Entry, now time.Time) (gap bool) {
 		}
 		return true
 	}
-	entries := []Entry{e}
-	for len(c.early) > 0 {
-		next, ok := c.early[entries[len(entries)-1].ID.String()]
-		if !ok {
-			break
-		}
-		delete(c.early, next.Before)
-		entries = append(entries, next)
-	}
-	if !c.pass(entries, now) {
+	if !c.pass([]Entry{e}, now) {
 		return false
 	}
 	c.forwarded = now
@@ -155,9 +147,28 @@ func (c *Cursor) pass(entries []Entry, now time.Time) bool {
 	for len(entries) > 0 && !entries[0].ID.After(c.After) {
 		entries = entries[1:]
 	}
-	if len(entries) == 0 || !c.enqueue(entries) {
+	if len(entries) == 0 {
+		return false
+	}
+	entries = c.withSuccessors(entries)
+	if !c.enqueue(entries) {
 		return false
 	}
 	c.After, c.used = entries[len(entries)-1].ID, now
 	return true
+}
+
+// withSuccessors appends the early entries that follow the last one. A read returns only a few
+// entries of each log, so reads alone may never catch up with a busy one.
+func (c *Cursor) withSuccessors(entries []Entry) []Entry {
+	entries = slices.Clip(entries)
+	for len(c.early) > 0 {
+		next, ok := c.early[entries[len(entries)-1].ID.String()]
+		if !ok {
+			break
+		}
+		delete(c.early, next.Before)
+		entries = append(entries, next)
+	}
+	return entries
 }

@@ -1,6 +1,7 @@
 package replog
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -33,5 +34,28 @@ func TestOnlyIdleLogsAndGapsArePolled(t *testing.T) {
 	c.Forwarded(NewEntry(ID{MS: 5}, "4-0", nil), now)
 	if !c.PollDue(false, now) {
 		t.Error("a gap is not polled at once")
+	}
+}
+
+func TestFilledGapReleasesTheEntriesBehindIt(t *testing.T) {
+	now := time.Unix(1, 0)
+	entry := func(n uint64) Entry { return NewEntry(ID{MS: n}, ID{MS: n - 1}.String(), nil) }
+	var passed []uint64
+	c := NewCursor(ID{MS: 1}, func(entries []Entry) bool {
+		for _, e := range entries {
+			passed = append(passed, e.ID.MS)
+		}
+		return true
+	}, now)
+	for _, n := range []uint64{2, 4, 5, 6, 8} {
+		c.Forwarded(entry(n), now)
+	}
+	c.Polled([]Entry{entry(3), entry(4)}, false, now)
+	if !slices.Equal(passed, []uint64{2, 3, 4, 5, 6}) {
+		t.Fatalf("after the poll: %v", passed)
+	}
+	c.Forwarded(entry(7), now)
+	if !slices.Equal(passed, []uint64{2, 3, 4, 5, 6, 7, 8}) || c.PollDue(true, now) {
+		t.Errorf("the log still needs polls after %v", passed)
 	}
 }
