@@ -55,6 +55,13 @@ func (g *Gauge) NodeLag() time.Duration {
 	return g.node.lag
 }
 
+// Widen raises a bound on the bytes of one turn with the node's own lag, up to eight times. A node that is short of CPU
+// gets few turns, and must not fall further behind for that.
+func (g *Gauge) Widen(bound int) int {
+	const step, mostSteps = 5 * ms, 8
+	return bound * min(1+int(g.NodeLag()/step), mostSteps)
+}
+
 // Count records messages that the node has handled.
 func (g *Gauge) Count(messages int) {
 	if g != nil {

@@ -139,3 +139,15 @@ func TestBurstsDoNotHideASlowRedis(t *testing.T) {
 		}
 	})
 }
+
+func TestBoundsWidenWithTheLagButNotWithoutEnd(t *testing.T) {
+	for lag, want := range map[time.Duration]int{0: 100, 12 * ms: 300, time.Minute: 800} {
+		var g Gauge
+		for range 100 {
+			g.Sample(Wait{ForCPU: lag}, time.Second)
+		}
+		if got := g.Widen(100); got != want {
+			t.Errorf("at a lag of %v: got %d, want %d", lag, got, want)
+		}
+	}
+}

@@ -22,13 +22,14 @@ func (o *Outbox) Appended(owner string, partition int, id, before string, batch 
 	}
 	head := binary.AppendUvarint(format.Append(make([]byte, 0, 48), o.config.Written()), uint64(partition))
 	head = replog.AppendText(replog.AppendText(head, id), before)
+	mostWaiting := o.env.Load.Widen(maxForwardBacklog)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.closed {
 		return
 	}
 	q := o.queueLocked(owner)
-	if q.linked && q.waiting[laneSmall] < maxForwardBacklog {
+	if q.linked && q.waiting[laneSmall] < mostWaiting {
 		o.addLocked(q, laneSmall, outItem{kind: outAppended, head: head, data: batch})
 		if !slices.Contains(o.forwarding, q) {
 			o.forwarding = append(o.forwarding, q)

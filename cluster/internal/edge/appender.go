@@ -133,13 +133,6 @@ func (a *appender) awaitTick(ctx context.Context) {
 	}
 }
 
-// roundSize grows with the node's own lag. A node that is short of CPU makes few round trips, and must not fall further
-// behind for that.
-func (a *appender) roundSize() int {
-	const step, mostSteps = 5 * time.Millisecond, 8
-	return maxRound * min(1+int(a.edge.env.Load.NodeLag()/step), mostSteps)
-}
-
 // appending is a batch in flight.
 type appending struct {
 	p        *partition
@@ -162,7 +155,7 @@ func (a *appender) take(ctx context.Context) (round []appending) {
 	a.list = nil
 	a.mu.Unlock()
 	a.overflowed = false
-	whole := a.roundSize()
+	whole := a.edge.env.Load.Widen(maxRound)
 	space := whole
 	takeOf := func(p *partition, most int, long bool) (taken bool) {
 		x, later := a.takeOf(ctx, p, most, long)

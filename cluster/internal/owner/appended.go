@@ -59,7 +59,14 @@ func (r *readers) poll(ctx context.Context) {
 	var allowed redisx.Allowance
 	next := time.Now()
 	for {
-		if !flow.Sleep(ctx, time.Until(next), r.missing) || time.Now().Before(next) && !flow.Sleep(ctx, missingPause, nil) {
+		if !flow.Sleep(ctx, time.Until(next), r.missing) {
+			return
+		}
+		pause := r.lateBy()
+		if time.Now().Before(next) {
+			pause += missingPause
+		}
+		if pause > 0 && !flow.Sleep(ctx, pause, nil) {
 			return
 		}
 		all := !time.Now().Before(next)
@@ -85,6 +92,13 @@ func (r *readers) poll(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// lateBy estimates how late a node that is short of CPU gets its forwarded entries. If it polled
+// sooner, it would handle most entries twice.
+func (r *readers) lateBy() time.Duration {
+	const lags, longest = 8, 300 * time.Millisecond
+	return min(lags*r.env.Load.NodeLag().Truncate(time.Millisecond), longest)
 }
 
 // polled lists the partitions to poll, in no particular order: all of them, or only those with a
