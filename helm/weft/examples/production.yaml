@@ -21,7 +21,7 @@ autoscaling:
   minReplicas: 3
   # Ten busy nodes nearly fill a single Redis: see Sizing in docs/operate.md.
   maxReplicas: 10
-  # Half of what one core holds: 200 active users, who send 12.8 messages a second each.
+  # Less than half of what one core holds: 200 active users, who send 12.8 messages a second each.
   targetMessagesPerSecond: 2560
   # Idle pages send nothing, but their boards take memory: about 2Gi for this many pages.
   targetConnections: 2400
