@@ -113,7 +113,7 @@ func (c curve) ramp(measure func(users int) point) curve {
 		lowest := own.points[0].users
 		own.points = slices.Insert(own.points, 0, measure(lowest-max(lowest/9, smallestStep)))
 	}
-	c.points = append(c.upTo(own.points[0].users-1).points, own.points...)
+	c.points = slices.Concat(c.upTo(own.points[0].users-1).points, own.points)
 	return c
 }
 
