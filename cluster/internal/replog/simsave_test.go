@@ -100,10 +100,12 @@ func (w *world) verify(n *node) bool {
 	return true
 }
 
-// mayReceiveLostEntry reports whether an entry from before the last rollback is still in flight.
+// mayReceiveLostEntry reports whether an entry from before the last rollback is still in flight,
+// or waits in the cursor for its predecessor.
 func (w *world) mayReceiveLostEntry(o *simOwner) bool {
 	old := func(e Entry) bool { return w.rolledBack.After(e.ID) }
 	return slices.ContainsFunc(o.queue, old) || slices.ContainsFunc(o.arriving, old) ||
+		slices.ContainsFunc(slices.Collect(maps.Values(o.cursor.early)), func(e Entry) bool { return old(e) && e.ID.After(o.cursor.After) }) ||
 		slices.ContainsFunc(w.forwards, func(f forward) bool { return old(f.Entry) })
 }
 
