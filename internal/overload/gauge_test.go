@@ -59,6 +59,24 @@ func TestGaugeNamesTheCause(t *testing.T) {
 	}
 }
 
+func TestLogNeverCallsAnOverloadedNodeWell(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var n node
+		saysOver := func() bool { return strings.HasSuffix(n.log.String(), "is over\"\n") }
+		for round := range 6 {
+			if n.run(5*time.Second, 30*ms, ms); saysOver() {
+				t.Fatalf("during overload %d:\n%s", round, &n.log)
+			}
+			if n.run(5*time.Second, 0, ms); n.Overloaded() != "" {
+				t.Errorf("the metric outlasts overload %d", round)
+			}
+		}
+		if n.run(warnEvery, 0, ms); !saysOver() || strings.Count(n.log.String(), "\n") != 4 {
+			t.Errorf("want two warnings, each with its end:\n%s", &n.log)
+		}
+	})
+}
+
 func TestOnePauseIsNoOverload(t *testing.T) {
 	var g Gauge
 	g.Appended(5 * time.Second)

@@ -15,6 +15,9 @@ type report struct {
 	// warned is when each cause was last logged.
 	warned map[Cause]time.Time
 	open   bool // the log has a warning, but not yet its end
+	// closed is when an end was last logged. If overloads come and go, their ends are held back and not their warnings, so
+	// that the log never calls an overloaded node well.
+	closed time.Time
 }
 
 const (
@@ -57,8 +60,7 @@ func (g *Gauge) review(elapsed time.Duration, log *slog.Logger) {
 func (r *report) update(overloaded bool, cause Cause, elapsed time.Duration) (warn, ended bool) {
 	if !overloaded {
 		if r.behind = max(0, r.behind-elapsed); r.behind == 0 {
-			ended = r.open
-			*r = report{warned: r.warned}
+			ended = r.end()
 		}
 		return false, ended
 	}
@@ -67,7 +69,7 @@ func (r *report) update(overloaded bool, cause Cause, elapsed time.Duration) (wa
 		return false, false
 	}
 	r.cause = cause
-	if time.Since(r.warned[cause]) < warnEvery {
+	if r.open && time.Since(r.warned[cause]) < warnEvery {
 		return false, false
 	}
 	if r.warned == nil {
@@ -75,6 +77,18 @@ func (r *report) update(overloaded bool, cause Cause, elapsed time.Duration) (wa
 	}
 	r.warned[cause], r.open = time.Now(), true
 	return true, false
+}
+
+// end notes that the node keeps up, and reports whether to log that now.
+func (r *report) end() bool {
+	r.cause = ""
+	r.blame = 0
+	if !r.open || time.Since(r.closed) < warnEvery {
+		return false
+	}
+	r.open = false
+	r.closed = time.Now()
+	return true
 }
 
 func (r *report) weigh(cause Cause, elapsed time.Duration) Cause {
