@@ -18,6 +18,7 @@ import (
 	"github.com/gobwas/ws/wsutil"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
@@ -157,7 +158,9 @@ func dial(t testing.TB, url string) *client {
 
 func dialWith(t testing.TB, d ws.Dialer, url string) *client {
 	t.Helper()
-	conn, early, _, err := d.Dial(context.Background(), url)
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	conn, early, err := canvas.DialRawPatiently(ctx, d, url)
 	if err != nil {
 		t.Fatal(err)
 	}

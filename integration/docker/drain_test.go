@@ -136,7 +136,8 @@ func (r *rawSockets) open(t *testing.T, addr, room, client string) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	conn, early, _, err := ws.Dialer{ReadBufferSize: 1024, WriteBufferSize: 1024}.Dial(ctx, canvas.URL("ws://"+addr, room, client, token))
+	dialer := ws.Dialer{ReadBufferSize: 1024, WriteBufferSize: 1024}
+	conn, early, err := canvas.DialRawPatiently(ctx, dialer, canvas.URL("ws://"+addr, room, client, token))
 	if err != nil {
 		return err
 	}

@@ -72,6 +72,15 @@ func (r *Refusal) Error() string {
 // maxText is how much of a refusal's text is kept, in bytes.
 const maxText = 300
 
+func refusalOf(answer *http.Response) *Refusal {
+	r := &Refusal{Status: answer.StatusCode, Reason: answer.Header.Get("Weft-Reason")}
+	if strings.HasPrefix(answer.Header.Get("Content-Type"), "text/plain") {
+		text, _ := io.ReadAll(io.LimitReader(answer.Body, maxText)) // best effort
+		r.Text, _, _ = strings.Cut(strings.TrimSpace(string(text)), "\n")
+	}
+	return r
+}
+
 // Dial opens a socket with no message size limit. The caller must close it. Errors never include
 // the URL, which contains the token.
 func Dial(ctx context.Context, url string) (*Conn, error) {
@@ -94,12 +103,7 @@ func Dial(ctx context.Context, url string) (*Conn, error) {
 	case answer != nil && answer.StatusCode == http.StatusSwitchingProtocols:
 		return nil, errors.New("the upgrade response is not from a WebSocket server")
 	case answer != nil:
-		r := &Refusal{Status: answer.StatusCode, Reason: answer.Header.Get("Weft-Reason")}
-		if strings.HasPrefix(answer.Header.Get("Content-Type"), "text/plain") {
-			text, _ := io.ReadAll(io.LimitReader(answer.Body, maxText)) // best effort
-			r.Text, _, _ = strings.Cut(strings.TrimSpace(string(text)), "\n")
-		}
-		return nil, r
+		return nil, refusalOf(answer)
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("no connection: %w", context.Cause(ctx))
 	}

@@ -1,27 +1,69 @@
 package canvas
 
 import (
+	"bufio"
 	"context"
 	"errors"
+	"io"
+	"net"
+	"net/http"
 	"strings"
 	"time"
+
+	"github.com/gobwas/ws"
 )
 
 // FarBehind is in the text of a refusal that is due to the server's lag. Limits have the same reason, but other texts.
 const FarBehind = "server is overloaded"
 
 // DialPatiently is [Dial], but tries again while the server is far behind, as any server may be on a busy machine.
-func DialPatiently(ctx context.Context, url string) (*Conn, error) {
-	for {
-		conn, err := Dial(ctx, url)
+func DialPatiently(ctx context.Context, url string) (conn *Conn, err error) {
+	err = retryWhileBehind(ctx, func() (err error) {
+		conn, err = Dial(ctx, url)
+		return err
+	})
+	return conn, err
+}
+
+// DialRawPatiently is [DialPatiently] for a caller that reads and writes frames itself. Unless early is nil, it holds
+// frames that arrived with the handshake. An error other than a [Refusal] may quote the URL.
+func DialRawPatiently(ctx context.Context, dialer ws.Dialer, url string) (conn net.Conn, early *bufio.Reader, err error) {
+	err = retryWhileBehind(ctx, func() (err error) {
+		conn, early, err = dialRaw(ctx, dialer, url)
+		return err
+	})
+	return conn, early, err
+}
+
+func dialRaw(ctx context.Context, dialer ws.Dialer, url string) (net.Conn, *bufio.Reader, error) {
+	var refusal *Refusal
+	dialer.OnStatusError = func(status int, _ []byte, response io.Reader) {
+		refusal = &Refusal{Status: status}
+		const maxResponse = 64 << 10
+		//nolint:bodyclose // the dialer closes the connection
+		if answer, err := http.ReadResponse(bufio.NewReader(io.LimitReader(response, maxResponse)), nil); err == nil {
+			refusal = refusalOf(answer)
+		}
+	}
+	conn, early, _, err := dialer.Dial(ctx, url)
+	if refusal != nil {
+		return nil, nil, refusal
+	}
+	return conn, early, err
+}
+
+// retryWhileBehind returns the last refusal if ctx ends while it waits. It backs off, so that it adds little to the load.
+func retryWhileBehind(ctx context.Context, dial func() error) error {
+	for pause := 100 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		err := dial()
 		refusal, refused := errors.AsType[*Refusal](err)
 		if !refused || !strings.Contains(refusal.Text, FarBehind) {
-			return conn, err
+			return err
 		}
 		select {
 		case <-ctx.Done():
-			return nil, err
-		case <-time.After(100 * time.Millisecond):
+			return err
+		case <-time.After(pause):
 		}
 	}
 }

@@ -79,7 +79,7 @@ func dial(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, room, 
 		}
 		return d.DialContext(ctx, network, addr)
 	}}
-	conn, buffered, _, err := dialer.Dial(ctx, target.String())
+	conn, buffered, err := canvas.DialRawPatiently(ctx, dialer, target.String())
 	if err != nil {
 		return nil, err
 	}

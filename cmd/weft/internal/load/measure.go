@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"github.com/weftsync/weft/internal/canvas"
 )
 
 // recorder holds the clock and all counters. Times are nanoseconds since base on the monotonic
@@ -130,7 +132,12 @@ func (r *recorder) merged(pick func(*scratch) *hdrhistogram.Histogram) *hdrhisto
 // reason maps a network error to a short category that contains no address or token.
 func reason(err error) string {
 	var timeout net.Error
+	refusal, refused := errors.AsType[*canvas.Refusal](err)
 	switch {
+	case refused && refusal.Reason != "":
+		return refusal.Error()
+	case refused: // not by Weft, so its text may quote the token
+		return (&canvas.Refusal{Status: refusal.Status}).Error()
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
