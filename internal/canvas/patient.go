@@ -52,18 +52,29 @@ func dialRaw(ctx context.Context, dialer ws.Dialer, url string) (net.Conn, *bufi
 	return conn, early, err
 }
 
-// retryWhileBehind returns the last refusal if ctx ends while it waits. It backs off, so that it adds little to the load.
+// retryWhileBehind returns the last refusal if ctx ends first. It backs off, so that it adds little to the load.
 func retryWhileBehind(ctx context.Context, dial func() error) error {
+	var last error
 	for pause := 100 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		err := dial()
+		if err != nil && last != nil && hasEnded(ctx) {
+			return last
+		}
 		refusal, refused := errors.AsType[*Refusal](err)
 		if !refused || !strings.Contains(refusal.Text, FarBehind) {
 			return err
 		}
+		last = err
 		select {
 		case <-ctx.Done():
 			return err
 		case <-time.After(pause):
 		}
 	}
+}
+
+// hasEnded also reads the clock, since a socket may notice a deadline before its context does.
+func hasEnded(ctx context.Context) bool {
+	deadline, limited := ctx.Deadline()
+	return ctx.Err() != nil || limited && time.Until(deadline) <= 0
 }

@@ -1,6 +1,7 @@
 package canvas
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -23,5 +24,22 @@ func TestDialPatientlyWaitsOutLagButNoLimit(t *testing.T) {
 	refusal, refused := errors.AsType[*Refusal](err)
 	if !refused || refusal.Text != limit || attempts.Load() != 2 {
 		t.Errorf("after %d attempts: %v", attempts.Load(), err)
+	}
+}
+
+func TestAttemptThatIsCutOffKeepsTheEarlierRefusal(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	refusal := &Refusal{Text: FarBehind}
+	attempts := 0
+	err := retryWhileBehind(ctx, func() error {
+		if attempts++; attempts == 1 {
+			return refusal
+		}
+		cancel()
+		return ctx.Err()
+	})
+	if !errors.Is(err, refusal) {
+		t.Errorf("got %v", err)
 	}
 }

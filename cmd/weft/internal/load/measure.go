@@ -1,20 +1,14 @@
 package load
 
 import (
-	"errors"
-	"io"
 	"maps"
 	"math"
-	"net"
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
-
-	"github.com/weftsync/weft/internal/canvas"
 )
 
 // recorder holds the clock and all counters. Times are nanoseconds since base on the monotonic
@@ -127,31 +121,4 @@ func (r *recorder) merged(pick func(*scratch) *hdrhistogram.Histogram) *hdrhisto
 		sum.Merge(pick(s))
 	}
 	return sum
-}
-
-// reason maps a network error to a short category that contains no address or token.
-func reason(err error) string {
-	var timeout net.Error
-	refusal, refused := errors.AsType[*canvas.Refusal](err)
-	switch {
-	case refused && refusal.Reason != "":
-		return refusal.Error()
-	case refused: // not by Weft, so its text may quote the token
-		return (&canvas.Refusal{Status: refusal.Status}).Error()
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return "connection refused"
-	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return "connection reset"
-	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
-		return "too many open files"
-	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return "no free port"
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return "connection ended"
-	case errors.Is(err, errFrame):
-		return "malformed frame"
-	case errors.As(err, &timeout) && timeout.Timeout():
-		return "timeout"
-	}
-	return "failed"
 }

@@ -48,8 +48,9 @@ func TestOtherRefusalsEndTheRunWithTheirReason(t *testing.T) {
 		http.Error(w, "no route for "+r.URL.String(), http.StatusNotFound)
 	}
 	for want, refuse := range map[string]http.HandlerFunc{limit: overloaded(limit), "404 Not Found": quotesToken} {
-		if _, err := Run(t.Context(), refusingOnce(t, refuse)); err == nil || !strings.HasSuffix(err.Error(), want) {
-			t.Errorf("got %v, want it to end in %q", err, want)
+		_, err := Run(t.Context(), refusingOnce(t, refuse))
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "token=") {
+			t.Errorf("got %v, want %q and no token", err, want)
 		}
 	}
 }
