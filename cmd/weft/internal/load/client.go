@@ -5,9 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"net"
-	"net/url"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -59,19 +57,7 @@ func dial(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, room, 
 		return nil, err
 	}
 	c.handle = c.message
-	target, err := url.Parse(cfg.URL)
-	if err != nil {
-		return nil, fmt.Errorf("%w: url", ErrConfig)
-	}
-	query := target.Query()
-	query.Set("roomId", room)
-	query.Set("clientId", id)
-	query.Set("token", cfg.Token(room, id))
-	if !query.Has("build") {
-		query.Set("build", canvas.NewestBuild)
-	}
-	target.RawQuery = query.Encode()
-
+	target := canvas.URL(cfg.URL, room, id, cfg.Token(room, id))
 	dialer := ws.Dialer{NetDial: func(ctx context.Context, network, addr string) (net.Conn, error) {
 		d := net.Dialer{KeepAlive: -1} // no keepalive probes for ten thousand connections
 		if source != nil {
@@ -79,7 +65,7 @@ func dial(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, room, 
 		}
 		return d.DialContext(ctx, network, addr)
 	}}
-	conn, buffered, err := canvas.DialRawPatiently(ctx, dialer, target.String())
+	conn, buffered, err := canvas.DialRawPatiently(ctx, dialer, target)
 	if err != nil {
 		return nil, err
 	}
