@@ -13,11 +13,14 @@ import (
 const (
 	// quickPause is for a node whose clients can disturb nobody by coming back.
 	quickPause = time.Second / driver.DefaultDrainRate
-	// gentlePause is for each processor, since the other nodes are like this one. A join may cost them a whole board.
-	gentlePause = 10 * time.Millisecond
+	// gentlePause is for each processor, since the other nodes are like this one. A join costs them several milliseconds,
+	// and its effect shows only once the client has come back, so this pace must be safe without feedback.
+	gentlePause = 40 * time.Millisecond
 	// waryPause is for while the other nodes, which by now own all rooms, take over slowAck to answer this node's clients.
-	waryPause = 50 * time.Millisecond
+	waryPause = 100 * time.Millisecond
 	slowAck   = 100 * time.Millisecond
+	// shortestSleep sums up shorter pauses, for which a timer would be too coarse.
+	shortestSleep = 10 * time.Millisecond
 )
 
 // closeInTurn calls closeNth for each of n sockets, and returns how many it has closed when the context ends. Without a set
@@ -40,7 +43,7 @@ func (e *Edge) closeInTurn(ctx context.Context, n int, closeNth func(int)) (clos
 			pause = min(pause, time.Until(finishBy)/time.Duration(n-closed))
 		}
 		due += max(0, pause)
-		if due >= gentlePause && closed < n-1 { // a timer for each socket would be too coarse
+		if due >= shortestSleep && closed < n-1 {
 			flow.Sleep(ctx, due, nil)
 			due = 0
 		}
@@ -49,7 +52,7 @@ func (e *Edge) closeInTurn(ctx context.Context, n int, closeNth func(int)) (clos
 }
 
 func (e *Edge) pauseForOthers() time.Duration {
-	const remembered = 250 * time.Millisecond
+	const remembered = time.Second // longer than a client waits before it comes back
 	if last := e.lastSlowAck.Load(); last != nil && time.Since(*last) < remembered {
 		return waryPause
 	}

@@ -26,8 +26,8 @@ func TestSocketsMoveAsFastAsTheOtherNodesBear(t *testing.T) {
 		want    time.Duration
 	}{
 		"an idle node":                  {500, 0, 500 * quickPause},
-		"quick answers":                 {500, time.Millisecond, 500 * gentle},
-		"slow answers":                  {100, time.Second, 100 * waryPause},
+		"quick answers":                 {200, time.Millisecond, 200 * gentle},
+		"slow answers":                  {50, time.Second, 50 * waryPause},
 		"slow answers, and many":        {5000, time.Second, timeout / 4},
 		"more than there is time for":   {100_000, 0, timeout / 4},
 		"one socket, which has no wait": {1, time.Second, 0},
@@ -52,7 +52,7 @@ func TestSocketsMoveAsFastAsTheOtherNodesBear(t *testing.T) {
 			defer cancel()
 			began, calls := time.Now(), 0
 			closed := e.closeInTurn(ctx, c.sockets, func(int) { calls++ })
-			if took := time.Since(began); closed != c.sockets || calls != closed || took < c.want*9/10 || took > c.want+gentlePause {
+			if took := time.Since(began); closed != c.sockets || calls != closed || took < c.want*9/10 || took > c.want+shortestSleep {
 				t.Errorf("%s: %d sockets were closed in %v, want %v", name, calls, took, c.want)
 			}
 		})
