@@ -66,7 +66,7 @@ export class Session {
   /** The pieces of the answer to a resync. The first piece is on its way. */
   #answers?: Patch[]
   #count = 0
-  readonly #inFlight = new Map<string, { edit: Edit; patch: Patch; patches: Patch[]; repeated: boolean }>()
+  readonly #inFlight = new Map<string, { edit: Edit; patches: Patch[]; repeated: boolean }>()
   readonly #turns: Turns
   readonly #nextTurn = new Timer()
 
@@ -199,9 +199,9 @@ export class Session {
     this.#inFlight.delete(messageId)
     link.answered()
     if (this.live) this.#turns.written(applied ?? sent.patches, thisPage)
-    if (this.live) pending.confirmed.apply(applied ?? [sent.patch], timestamp)
+    if (this.live) pending.confirmed.apply(applied ?? sent.patches, timestamp)
     pending.remove(sent.edit)
-    if (this.live) passTextsOn(pending, sent.edit, sent.patch, this.#turns.validText)
+    if (this.live) passTextsOn(pending, sent.edit, sent.patches[0]!, this.#turns.validText)
     if (refused) this.owner.refused(refused)
     const wasStoredBefore = sent.repeated && applied?.length === 0 && !refused
     if (!wasStoredBefore) this.owner.refused(lostWords(pending, sent.edit))
@@ -244,7 +244,7 @@ export class Session {
       edit.sentAt ??= pending.confirmed.timestamp
       edit.unreceipted ||= !this.greeting
       const patches = this.#turns.patchesOf(edit, JSON.parse(JSON.stringify(patch)) as Patch)
-      this.#inFlight.set(messageId, { edit, patch: patches[0]!, patches, repeated })
+      this.#inFlight.set(messageId, { edit, patches, repeated })
       this.#count++
       link.send({ type: 'patch', messageId, documentPatches: patches, ephemeralPatches: repeated ? undefined : presence.take() })
     }
@@ -299,7 +299,7 @@ export class Session {
     if (code === 1008 && sent[0] && /^(documentPatches|document is full|(a|the) buffer delta)/.test(text)) this.#giveUp(sent[0].edit, 'limit', text)
     if (code !== 1009) return
     const answer = this.#answers?.[0]
-    const [longest] = sent.sort((a, b) => sizeOf(b.patch) - sizeOf(a.patch))
+    const [longest] = sent.sort((a, b) => sizeOf(b.patches[0]!) - sizeOf(a.patches[0]!))
     if (answer) this.owner.tooLong = sizeOf(answer)
     if (answer || !longest) return
     const pieces = piecesOf(longest.edit.patch, sizeOf(longest.edit.patch))
