@@ -111,6 +111,24 @@ await test('working together', async (t) => {
     await agree()
   })
 
+  await t.test('a frame that goes while its title is typed stays away, until it is brought back', async () => {
+    await newBoard('untitled')
+    await ada.drag([530, 86])
+    await ada.press('End')
+    await keyboard.type(' goals')
+    await reads(bob, 'frame', 'Sprint goals')
+    const frame = async () => Object.entries((await site.api.getDocument({ room: 'untitled' })).state).filter(([key, { _exists }]) => key.startsWith('frame/') && _exists)
+    const before = await frame()
+    await site.patch('untitled', Object.fromEntries(before.map(([key]) => [key, { _exists: false }])))
+    await eventually(async () => assert.equal((await ada.sees()).frame, undefined))
+    await ada.frames(5)
+    await ada.says('saved')
+    assert.deepEqual(await frame(), [])
+    await site.patch('untitled', Object.fromEntries(before))
+    await reads(ada, 'frame', 'Sprint goals')
+    await agree()
+  })
+
   await t.test('an undo takes a note out of the frame into which someone else has put it', async () => {
     await newBoard('reparented')
     await ada.drag([200, 250], [210, 260], [210, 360])

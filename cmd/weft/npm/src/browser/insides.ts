@@ -30,9 +30,17 @@ export interface EventLog {
 interface Context extends EventLog {
   /** Its buffer has a word of its own, and then a set bit for each free slot. */
   pool: { getBuffer(): ArrayBufferLike; getSize(): number }
-  entityBuffer: { markDead(entity: number): void; hasComponent(entity: number, id: number): boolean; removeComponentFromEntity(entity: number, id: number): void }
-  eventBuffer: EventLog['eventBuffer'] & { pushComponentRemoved(entity: number, id: number): void }
+  entityBuffer: {
+    has(entity: number): boolean
+    markDead(entity: number): void
+    hasComponent(entity: number, id: number): boolean
+    removeComponentFromEntity(entity: number, id: number): void
+  }
+  eventBuffer: EventLog['eventBuffer'] & { pushComponentRemoved(entity: number, id: number): void; readEvents: (from: number) => { events: { entityId: number }[] } }
 }
+
+/** The entity of a singleton's events. */
+const singletonEntity = 0xffffffff
 
 interface WorldDef extends Def {
   snapshot(ctx: Context, entity?: number): Fields
@@ -111,6 +119,19 @@ export function insidesOf(canvasStore: object) {
     return ecs.ctx.entityBuffer.hasComponent(entity, component) ? { entity, def, component } : undefined
   }
 
+  /** The store takes a late write to a removed entity for a new entity, and binds its id to the dead slot. So it is not shown such events. */
+  function pullWithoutRemoved(): Mutation[] {
+    const { eventBuffer, entityBuffer } = ecs.ctx
+    const { readEvents } = eventBuffer
+    const counts = (entity: number) => entity === singletonEntity || ecs.entityToStableId.has(entity) || entityBuffer.has(entity)
+    eventBuffer.readEvents = (from) => ({ events: readEvents.call(eventBuffer, from).events.filter(({ entityId }) => counts(entityId)) })
+    try {
+      return adapters.flatMap((adapter) => adapter.pull())
+    } finally {
+      eventBuffer.readEvents = readEvents
+    }
+  }
+
   return {
     defs: [...ecs.components, ...ecs.singletons] as Def[],
     /** The components as the world had them after the last frame. */
@@ -129,7 +150,7 @@ export function insidesOf(canvasStore: object) {
     /** Returns the changes of the world and the undo history since the last call. */
     pull(): Mutation[] {
       if (!ecs.ctx) return []
-      const mutations = adapters.flatMap((adapter) => adapter.pull())
+      const mutations = pullWithoutRemoved()
       ecs.push([])
       return mutations
     },
