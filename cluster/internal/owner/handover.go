@@ -99,9 +99,9 @@ func (h *handover) saved() {
 // queue gets in line. When it is the partition's turn, turn yields the function that ends it.
 func (h *handover) queue() {
 	if h.turn == nil {
-		turn := make(chan func())
+		turn, hasRooms := make(chan func()), len(h.replica.Rooms) > 0
 		h.turn = turn
-		h.tasks.Go(func() { h.turns.offer(h.ctx, turn) })
+		h.tasks.Go(func() { h.turns.offer(h.ctx, turn, hasRooms) })
 	}
 }
 

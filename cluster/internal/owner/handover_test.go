@@ -63,7 +63,7 @@ func TestOnlySlowHandOversOverlap(t *testing.T) {
 		turns := newHandOverTurns(x.env.Load, nil)
 		offer := func() <-chan func() {
 			c := make(chan func())
-			x.tasks.Go(func() { turns.offer(x.ctx, c) })
+			x.tasks.Go(func() { turns.offer(x.ctx, c, true) })
 			synctest.Wait()
 			return c
 		}

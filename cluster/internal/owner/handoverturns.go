@@ -50,14 +50,14 @@ func (t *handOverTurns) restAfter(loading time.Duration) time.Duration {
 }
 
 // offer waits for a turn and sends the function that ends it. A partition that is too busy to receive
-// it goes back in line, so that it holds up no other.
-func (t *handOverTurns) offer(ctx context.Context, to chan<- func()) {
+// it goes back in line, so that it holds up no other. One without rooms costs its next owner nothing, and need not go alone.
+func (t *handOverTurns) offer(ctx context.Context, to chan<- func(), hasRooms bool) {
 	for ; t.running.Acquire(ctx) == nil; t.running.Release() {
 		if t.quick.Acquire(ctx) != nil {
 			continue
 		}
 		alone := slowHandOver
-		if !t.gauge.Idle() {
+		if hasRooms && !t.gauge.Idle() {
 			alone = max(alone, t.allowance())
 		}
 		end := flow.Lapse(alone, t.quick.Release)

@@ -30,12 +30,13 @@ func TestPartitionsMoveAtTheirSuccessorsPace(t *testing.T) {
 		load, limit time.Duration // the successor's time for a partition, and the drain's for all
 		least, most time.Duration
 	}{
-		"no rooms":                     {empty: true, load: ms, least: partitions * ms, most: partitions * ms},
-		"an idle node":                 {idle: true, load: 10 * ms, least: partitions * 10 * ms, most: partitions * 10 * ms},
-		"a node with traffic":          {load: 10 * ms, limit: time.Minute, least: partitions * 30 * ms, most: partitions * 30 * ms},
-		"a slow successor":             {load: 200 * ms, least: partitions * 600 * ms, most: partitions * 600 * ms},
-		"a slow successor, and a rush": {load: 200 * ms, limit: 10 * time.Second, least: 8 * time.Second, most: 10 * time.Second},
-		"a successor that is silent":   {load: -1, limit: 10 * time.Second, least: 8 * time.Second, most: 10 * time.Second},
+		"no rooms":                      {empty: true, load: ms, least: partitions * ms, most: partitions * ms},
+		"no rooms, and a distant Redis": {empty: true, load: 40 * ms, least: partitions * 20 * ms, most: partitions * 21 * ms},
+		"an idle node":                  {idle: true, load: 10 * ms, least: partitions * 10 * ms, most: partitions * 10 * ms},
+		"a node with traffic":           {load: 10 * ms, limit: time.Minute, least: partitions * 30 * ms, most: partitions * 30 * ms},
+		"a slow successor":              {load: 200 * ms, least: partitions * 600 * ms, most: partitions * 600 * ms},
+		"a slow successor, and a rush":  {load: 200 * ms, limit: 10 * time.Second, least: 8 * time.Second, most: 10 * time.Second},
+		"a successor that is silent":    {load: -1, limit: 10 * time.Second, least: 8 * time.Second, most: 10 * time.Second},
 	} {
 		virtual(t, func(t *testing.T, x *tenure) {
 			gauge := new(overload.Gauge)
