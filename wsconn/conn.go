@@ -74,7 +74,7 @@ func (c *conn) enqueue(f protocol.Frame) bool {
 		return false
 	}
 	c.queueLocked(f) // a full queue closes the socket
-	return !c.closing && c.gatherLocked(urgencyOf(f))
+	return !c.closing && c.gatherLocked(f.Soft())
 }
 
 // Close sends the queued frames and then the close frame. The connection ends when the peer replies

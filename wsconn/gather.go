@@ -75,13 +75,13 @@ func gatherTime(longest time.Duration, perSecond float64) time.Duration {
 	return time.Duration(float64(longest) * min(max(share, 0), 1))
 }
 
-// current returns the gathering time. A node that is behind gathers at any rate, and for longer.
-func (g *gatherer) current(u urgency) time.Duration {
+// current returns the gathering time, which is longer for soft frames. A node that is behind gathers at any rate, and for longer.
+func (g *gatherer) current(soft bool) time.Duration {
 	forRate, level := time.Duration(g.delay.Load()), g.server.load.Level()
 	switch {
 	case g.longest == 0:
 		return 0
-	case u == normal:
+	case !soft:
 		return max(forRate, level.Gather)
 	}
 	return max(2*forRate, level.GatherPresence)
@@ -103,8 +103,8 @@ func (g *gatherer) count(frames int, now int64) {
 // rest returns how much longer a socket must wait: until its room's first turn after the socket's
 // last write. Counting from that write alone would leave a busy room's sockets spread over all
 // slots. The caller holds c.mu.
-func (g *gatherer) rest(c *conn, now int64, u urgency) time.Duration {
-	delay := g.current(u)
+func (g *gatherer) rest(c *conn, now int64, soft bool) time.Duration {
+	delay := g.current(soft)
 	if delay == 0 {
 		return 0
 	}
@@ -117,11 +117,11 @@ func (g *gatherer) rest(c *conn, now int64, u urgency) time.Duration {
 // pause returns how long a socket's first queued frame waits. A quiet socket does not wait, since
 // another frame is unlikely to follow. A busy one that has just missed its turn waits for the next
 // slot. The caller holds c.mu.
-func (g *gatherer) pause(c *conn, now int64, u urgency) time.Duration {
-	if now-c.began > 2*int64(g.current(u)) {
+func (g *gatherer) pause(c *conn, now int64, soft bool) time.Duration {
+	if now-c.began > 2*int64(g.current(soft)) {
 		return 0
 	}
-	return max(1, g.rest(c, now, u))
+	return max(1, g.rest(c, now, soft))
 }
 
 // phaseOf spreads the turns of different rooms over the slots.

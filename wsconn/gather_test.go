@@ -17,7 +17,7 @@ func TestUnderLoadTheSenderDoesNotWrite(t *testing.T) {
 		sends := func(c *conn) (writes bool) {
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			return c.gatherLocked(normal)
+			return c.gatherLocked(false)
 		}
 		if !sends(&conn{server: s}) {
 			t.Error("a goroutine wrote under light load")
@@ -40,7 +40,7 @@ func TestSocketsOfARoomShareTheirTurn(t *testing.T) {
 	g.delay.Store(4 * ms)
 	for phase := range uint8(10) {
 		for began := 100 * ms; began < 110*ms; began += ms / 3 {
-			rest := int64(g.rest(&conn{outbox: outbox{began: began, phase: phase}}, began, normal))
+			rest := int64(g.rest(&conn{outbox: outbox{began: began, phase: phase}}, began, false))
 			if rest <= 0 || rest > 5*ms || (began+rest+int64(phase)*ms)%(5*ms) != 0 {
 				t.Errorf("phase %d: a socket written at %v waits %v", phase, time.Duration(began), time.Duration(rest))
 			}
@@ -55,7 +55,7 @@ func TestQuietSocketDoesNotWaitForASlot(t *testing.T) {
 		s.gatherer.delay.Store(int64(4 * time.Millisecond))
 		c, began := &conn{server: s}, time.Now()
 		c.mu.Lock()
-		c.gatherLocked(normal)
+		c.gatherLocked(false)
 		c.mu.Unlock()
 		if s.tasks.Wait(); c.slot != 0 || time.Since(began) != 0 {
 			t.Errorf("slot %d after %v", c.slot, time.Since(began))
@@ -74,7 +74,7 @@ func TestCrowdedRoomDoesNotHoldUpOtherWrites(t *testing.T) {
 		c.client.target.room = room
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.gatherLocked(normal)
+		c.gatherLocked(false)
 		return c
 	}
 	var crowd []*conn

@@ -3,8 +3,6 @@ package wsconn
 import (
 	"context"
 	"sync"
-
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // outbox holds a socket's write queue and writer state. It is guarded by the conn's mu.
@@ -20,7 +18,7 @@ type outbox struct {
 	large     int
 	answer    *[]byte // a pong to send before anything else
 	slot      int64   // gatherer slot of the next flush; 0: none scheduled
-	patience  urgency // of the scheduled flush
+	softFlush bool    // the scheduled flush is only for presence, and so is later
 	phase     uint8   // fixed; see phaseOf
 	writing   bool
 	deflating bool   // the writer waits for a frame's compressed copy
@@ -122,21 +120,6 @@ func (o *outbox) take(buffer *[]byte, goesAlone func(frame []byte) bool) (data [
 
 func (o *outbox) empty() bool { return o.head == len(o.queue) && o.answer == nil }
 
-// urgency is how long queued frames may be gathered.
-type urgency uint8
-
-const (
-	normal urgency = 1 + iota // for the gathering time
-	soft                      // for twice that: presence
-)
-
-func urgencyOf(f protocol.Frame) urgency {
-	if f.Soft() {
-		return soft
-	}
-	return normal
-}
-
 // wakeLocked ensures that the queue is flushed immediately.
 func (c *conn) wakeLocked() {
 	if !c.writing {
@@ -147,18 +130,18 @@ func (c *conn) wakeLocked() {
 // gatherLocked schedules a flush for the end of the gathering time. While gathering is off, it
 // returns true and the caller must flush, using the slot atOnce. Under load the caller should not
 // write: it may be broadcasting to thousands of sockets, with other rooms waiting behind it.
-func (c *conn) gatherLocked(u urgency) (now bool) {
-	if c.writing || c.slot != 0 && u >= c.patience {
+func (c *conn) gatherLocked(soft bool) (now bool) {
+	if c.writing || c.slot != 0 && (soft || !c.softFlush) {
 		return false
 	}
-	c.patience = u
+	c.softFlush = soft
 	g := c.server.gatherer
-	if g.current(u) == 0 {
+	if g.current(soft) == 0 {
 		c.slot = atOnce
 		return true
 	}
 	at := c.server.now()
-	c.slot = g.wait(c, at, g.pause(c, at, u))
+	c.slot = g.wait(c, at, g.pause(c, at, soft))
 	return false
 }
 
@@ -230,8 +213,8 @@ func (c *conn) next(buffer *[]byte, begun bool) (data []byte, more bool) {
 	}
 	now := c.server.now()
 	if begun && !c.closing && c.queued+c.large < batchBytes {
-		if rest := c.server.gatherer.rest(c, now, normal); rest > 0 {
-			c.patience = normal
+		if rest := c.server.gatherer.rest(c, now, false); rest > 0 {
+			c.softFlush = false
 			c.writing, c.slot = false, c.server.gatherer.wait(c, now, rest)
 			return nil, false
 		}
