@@ -75,7 +75,7 @@ func newHeadroom(i *incarnation) *redishealth.Headroom {
 // known.
 type owners struct{ i *incarnation }
 
-// Alone, Owns, Flush and Appended implement [edge.Owners].
+// Alone, Owns and Appended implement [edge.Owners].
 func (o owners) Alone() bool             { return o.i.ownership.Alone() }
 func (o owners) Owns(partition int) bool { return o.i.ownership.Owns(partition) }
 

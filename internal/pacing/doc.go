@@ -13,10 +13,14 @@
 //	where              what                quiet node   at most   why
 //	the module, told   a move              30 ms        350 ms    a message that is not sent costs nothing
 //	by Pacer.TellPace  a gesture's step    30 ms        200 ms
-//	Pacer              a move              none         350 ms    the same pace for a client that ignores it; also
+//	the module, alone  a move              1 s          1 s       nobody watches
+//	in its room        a gesture's step    250 ms       250 ms
+//	Pacer              a move              none         400 ms    the same pace for a client that ignores it; also
 //	                                                              while a room's owner or its Redis does not answer
 //	edge.appender,     presence            8 ms         96 ms     one round trip to Redis, and one write to each link,
 //	in a cluster       an edit             none         96 ms     serve many messages
+//	owner.readers,     an entry that was   100 ms       400 ms    rare; a node that is behind would otherwise read
+//	in a cluster       not forwarded                              entries that are still on their way
 //	wsconn.gatherer    presence            --gather     150 ms    one write to a socket serves many messages; --gather
 //	                   an edit             --gather     150 ms    applies only at high rates, and doubles for presence
 //	driver.Counts      a client count      none         50 µs a   only the latest count is shown; it waits only in a
