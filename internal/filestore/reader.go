@@ -54,7 +54,7 @@ func (r *reader) fetch() (err error) {
 		return io.EOF
 	}
 	if r.room.cache != nil && time.Since(r.checked) >= recheckAfter {
-		if _, err := r.room.record(r.ctx, r.record.ID); err != nil {
+		if err := r.stillThere(r.ctx); err != nil {
 			return err
 		}
 		r.checked = time.Now()
@@ -66,13 +66,22 @@ func (r *reader) fetch() (err error) {
 	return err
 }
 
+// stillThere returns [ErrNoFile] if the file was removed, even if another file has its id now.
+func (r *reader) stillThere(ctx context.Context) error {
+	now, err := r.room.record(ctx, r.record.ID)
+	if err == nil && now.Upload != r.record.Upload {
+		return ErrNoFile
+	}
+	return err
+}
+
 // read reads the next piece from the backend, and checks it.
 func (r *reader) read(ctx context.Context, key string) ([]byte, error) {
 	piece, err := r.room.objects.Get(ctx, key)
 	size := min(PieceSize, r.record.Size-int64(r.next)*PieceSize)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if _, err := r.room.record(ctx, r.record.ID); err != nil { // the file may just have been removed
+		if err := r.stillThere(ctx); err != nil { // the file may just have been removed
 			return nil, err
 		}
 		return nil, damaged(key, "is missing")

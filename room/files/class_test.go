@@ -64,6 +64,29 @@ func TestAClassReadsAFileOnce(t *testing.T) {
 	})
 }
 
+func TestADownloadEndsWhenItsIDGetsOtherBytes(t *testing.T) {
+	for _, cached := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := archived(t, 0, files.Config{})
+			photo := random(3 * piece)
+			is(t, s.put("photo", photo), nil)
+			if cached {
+				s.serves("photo", photo)
+			}
+			underWay, _, err := s.Open(t.Context(), "r", "photo")
+			is(t, err, nil)
+			defer underWay.Close()
+			is(t, s.Delete(t.Context(), "r", "photo"), nil)
+			s.add("photo")
+			if cached {
+				time.Sleep(time.Second)
+			}
+			_, err = io.ReadAll(underWay)
+			is(t, err, files.ErrNoFile)
+		})
+	}
+}
+
 // counting is a bucket that counts the keys that it lists.
 type counting struct {
 	archivetest.Memory
