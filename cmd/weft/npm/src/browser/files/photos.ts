@@ -43,8 +43,9 @@ export async function scaledDown(blob: Blob, maxSide: number): Promise<Blob> {
     const format = stillFormatOf(head)
     if (!format) return blob
     const scaled = await redrawn(blob, format, maxSide)
-    // A drawing may be smaller in its own format. A PNG is rarely a camera's, so it has no location to drop.
-    return head.startsWith('\x89PNG') && scaled.size >= blob.size ? blob : scaled
+    // A drawing may be smaller in its own format. A PNG or a transparent picture is rarely a camera's, so it has no location to drop.
+    const isDrawing = head.startsWith('\x89PNG') || scaled.type === 'image/png'
+    return isDrawing && scaled.size >= blob.size ? blob : scaled
   } catch {
     return blob
   }
