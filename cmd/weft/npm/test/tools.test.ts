@@ -101,6 +101,23 @@ void test('empty values for members that are not needed change nothing', async (
   assert.match(await refused('edit_board', { edits: [{ op: 'remove', ids: [] }] }), /ids/)
 })
 
+void test('the first word of a choice that is not needed changes no shape and no arrow', async () => {
+  const { call, shapes } = await newBoard((board) => {
+    board.add({ id: 'n', type: 'note' })
+    board.add({ id: 'd', type: 'shape', kind: 'diamond' })
+    board.add({ id: 'a', type: 'arrow', from: 'n', to: 'd', heads: 'both' })
+  })
+  const looks = async () => (await shapes()).filter(({ id }) => ['a', 'd'].includes(id)).map(({ text, kind, heads = 'end' }) => `${text} ${kind ?? heads}`).sort()
+  const idle = { op: 'update', text: '', color: '', kind: 'rectangle', heads: 'end', fromSide: 'top', toSide: 'top' }
+  await call('read_board')
+  await call('edit_board', { edits: [{ ...idle, id: 'd', text: 'Paid?' }, { ...idle, id: 'a', text: 'yes' }] })
+  assert.deepEqual(await looks(), ['Paid? diamond', 'yes both'])
+
+  // It is meant if it is the only change, or if no choice is idle.
+  await call('edit_board', { edits: [{ ...idle, id: 'd' }, { op: 'update', id: 'a', text: 'no', heads: 'end' }] })
+  assert.deepEqual(await looks(), ['Paid? rectangle', 'no end'])
+})
+
 void test('a text of which the agent has seen only the beginning is neither rewritten nor removed', async () => {
   const text = `${'Some words. '.repeat(40)}The end.`
   const { call, refused, shapes } = await newBoard((board) => ['a', 'b'].map((id) => board.add({ id, type: 'note', text })))

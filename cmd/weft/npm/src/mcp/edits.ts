@@ -12,10 +12,17 @@ import type { View } from './view.js'
 const isUnplacedGroup = (edit: Edit) => edit.op === 'group' && edit.x === undefined && !edit.inPlace
 const isNewNode = (edit: Edit): edit is Extract<Edit, { op: 'add' }> => edit.op === 'add' && !['arrow', 'frame'].includes(edit.type)
 
-/** A model that gives every member takes the first word of a choice that it does not need. */
+const firstChoices: Record<string, string> = { kind: 'rectangle', heads: 'end', fromSide: 'top', toSide: 'top' }
+
+/**
+ * A model that gives every member takes the first word of a choice that it does not need. A choice that the type lacks gives
+ * such a model away. Then the type's own choices are idle too, unless the edit would change nothing else.
+ */
 function withoutIdleChoices<Members extends Update>(members: Members, type: string | undefined): Members {
-  const idle = { ...(type !== 'shape' && { kind: 'rectangle' }), ...(type !== 'arrow' && { heads: 'end', fromSide: 'top', toSide: 'top' }) }
-  return Object.fromEntries(Object.entries(members).filter(([name, value]) => idle[name as keyof typeof idle] !== value)) as Members
+  const given = Object.entries(members)
+  const rest = given.filter(([name, value]) => firstChoices[name] !== value)
+  const possible = given.filter(([name, value]) => firstChoices[name] !== value || type === (name === 'kind' ? 'shape' : 'arrow'))
+  return Object.fromEntries(possible.length < given.length && rest.length > 0 ? rest : possible) as Members
 }
 
 class Batch {
