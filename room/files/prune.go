@@ -36,8 +36,8 @@ type Pruned struct {
 // Prune removes the files whose ids occur neither in a room's document nor in its kept history and named versions. It
 // removes none if a part of those cannot be read. It also removes what uploads left that broke off over a day ago.
 //
-// Without a history as long as OlderThan, it has to note when a file was last in the document. Unless the room has not
-// changed for that long, a file then goes only in a later call, so call Prune regularly.
+// Without a history as long as OlderThan, it has to note when a file was last in the document. Unless the room is known
+// not to have changed for that long, a file then goes only in a later call, so call Prune regularly.
 func (s *Service) Prune(ctx context.Context, id string, o PruneOptions) (done Pruned, err error) {
 	spared := max(0, cmp.Or(o.OlderThan, DefaultOlderThan))
 	forgets := spared > max(0, s.host.Files.Retention) // what the document has held in that time
