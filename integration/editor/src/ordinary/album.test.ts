@@ -96,14 +96,14 @@ await test('an album', async (t) => {
     const png = await noise('image/png', 600, 200)
     const animation = Buffer.concat([png.subarray(0, 33), Buffer.from('000000086163544c0000000100000000b42de9a0', 'hex'), png.subarray(33)])
     const sticker = await noise('image/webp', 299, 299, 128) // as a PNG, it would be larger
-    const unchanged = [animation, Buffer.from(svg(700, 300_000)), await noise('image/jpeg', 400, 20), sticker]
+    const unchanged = [animation, Buffer.from(svg(700, 300_000)), await noise('image/jpeg', 400, 20), sticker, await noise('image/png', 120, 900)]
     await ada.dropFiles([
       file('image/jpeg', upright(await noise('image/jpeg', 1200, 600), 'Lisbon')),
       file('image/png', await noise('image/png', 600, 200, 128)),
-      ...['image/png', 'image/svg+xml', 'image/jpeg', 'image/webp'].map((type, n) => file(type, unchanged[n])),
+      ...['image/png', 'image/svg+xml', 'image/jpeg', 'image/webp', 'image/png'].map((type, n) => file(type, unchanged[n])),
     ])
     await bob.visit('scaled')
-    await bob.seesImages('150', '299', '300', '400', '600', '700')
+    await bob.seesImages('120', '150', '299', '300', '400', '600', '700')
     const scaled = (await storedFiles('scaled')).filter((stored) => !unchanged.some((bytes) => bytes.equals(stored)))
     assert.deepEqual(scaled.map((bytes) => [bytes.includes('PNG'), bytes.includes('Lisbon')]).sort(), [[false, false], [true, false]])
   })

@@ -18,6 +18,13 @@ function stillFormatOf(head: string): Format | undefined {
   return head.startsWith('BM') ? 'other' : undefined
 }
 
+/** Reports whether a PNG is the screenshot of a whole page, whose text would become unreadable. Its header begins with its two sides. */
+async function isLongScreenshot(png: Blob): Promise<boolean> {
+  const header = new DataView(await png.slice(16, 24).arrayBuffer())
+  const sides = [header.getUint32(0), header.getUint32(4)]
+  return Math.max(...sides) > 3 * Math.min(...sides)
+}
+
 function isOpaque(context: OffscreenCanvasRenderingContext2D): boolean {
   const { data } = context.getImageData(0, 0, context.canvas.width, context.canvas.height)
   for (let alpha = 3; alpha < data.length; alpha += 4) if (data[alpha] !== 255) return false
@@ -41,10 +48,11 @@ export async function scaledDown(blob: Blob, maxSide: number): Promise<Blob> {
   try {
     const head = Array.from(new Uint8Array(await blob.slice(0, headBytes).arrayBuffer()), (byte) => String.fromCharCode(byte)).join('')
     const format = stillFormatOf(head)
-    if (!format) return blob
+    const isPng = head.startsWith('\x89PNG')
+    if (!format || (isPng && (await isLongScreenshot(blob)))) return blob
     const scaled = await redrawn(blob, format, maxSide)
     // A drawing may be smaller in its own format. A PNG or a transparent picture is rarely a camera's, so it has no location to drop.
-    const isDrawing = head.startsWith('\x89PNG') || scaled.type === 'image/png'
+    const isDrawing = isPng || scaled.type === 'image/png'
     return isDrawing && scaled.size >= blob.size ? blob : scaled
   } catch {
     return blob
