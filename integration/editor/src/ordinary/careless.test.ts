@@ -75,7 +75,7 @@ async function play(t: TestContext, site: Site, name: string, seed: number, leng
   } catch (error) {
     t.diagnostic(log.join('; '))
     const pages = await Promise.all([...users, witness].map(({ page }) => page.evaluate(() => window.board?.store.getState())))
-    writeFileSync(`../screenshots/${room}.json`, JSON.stringify({ room: (await site.api.getDocument({ room })).state, pages }))
+    writeFileSync(`../screenshots/${room}.json`, JSON.stringify({ error: (error as Error).stack, log, room: (await site.api.getDocument({ room })).state, pages }))
     throw error
   } finally {
     for (const [n, { page }] of [...users, witness].entries()) await page.screenshot({ path: `../screenshots/${room}-${n}.png` })

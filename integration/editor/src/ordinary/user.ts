@@ -160,12 +160,17 @@ export class User {
 
   /** Clicks until a text has the caret, and reports whether one has. */
   async openText(point: Point): Promise<boolean> {
+    const openShape = () => this.page.evaluate(() => document.querySelector<HTMLElement>('[data-edited]')?.dataset.entityId)
+    const hasCaret = () => this.page.evaluate(() => (document.activeElement as HTMLElement).isContentEditable)
     for (let clicks = 0; clicks < 2; clicks++) {
+      const before = await openShape()
       await this.drag(point)
       await this.frames(4)
-      if (!(await this.page.evaluate(() => !!document.querySelector('[data-edited]')))) continue
-      await eventually(async () => assert.ok(await this.page.evaluate(() => (document.activeElement as HTMLElement).isContentEditable)))
-      return true
+      const opened = await openShape()
+      if (!opened) continue
+      // A click beside the words of an open text leaves it without a caret, and someone else may remove the shape meanwhile.
+      await eventually(async () => assert.ok(opened === before || (await hasCaret()) || !(await openShape()), 'a text was opened, and has no caret'))
+      return hasCaret()
     }
     return false
   }
