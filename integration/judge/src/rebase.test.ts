@@ -261,3 +261,22 @@ await test('a hidden tab gives up its holds, and takes back those that are still
   await pass(50)
   assert.deepEqual(holds(), ['n/held true'])
 })
+
+await test('an undo takes back all of the steps that the application has joined', async () => {
+  const tab = await editorTab()
+  const step = () => [1, 2, 3].forEach(tab.frame)
+  const checkpoint = tab.store.createCheckpoint()!
+  tab.canvas.add({ 'new/block': { position: [1, 1] }, 'new/text': { content: '' } })
+  step()
+  for (const x of [2, 3]) {
+    for (const key of ['new/block', 'n/block']) await tab.set(key, { position: [x, x] })
+    step()
+  }
+  assert.ok(tab.store.squashToCheckpoint(checkpoint))
+  await tab.undo()
+  const state = tab.store.getState()
+  assert.deepEqual([state['new/block']._exists, state['new/text']._exists, state['n/block'].position], [false, false, [1, 1]])
+  tab.store.redo()
+  tab.frame()
+  assert.deepEqual([state['new/block'].position, state['new/text'].content, state['n/block'].position], [[3, 3], '', [3, 3]])
+})

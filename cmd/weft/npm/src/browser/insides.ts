@@ -1,4 +1,5 @@
 // All that the module needs of the private parts of canvas-store 2.0 and of its ECS world.
+import { isKnownHistory, mendSquashing } from './history.js'
 import { isSingleton, entityOf, nameOf } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Def } from './schema.js'
@@ -53,24 +54,11 @@ interface SingletonDef extends Def {
   patch(ctx: Context, fields: Fields): void
 }
 
-interface Step {
-  forward: Patch
-  inverse: Patch
-}
-
-interface History {
-  pendingForward: Patch
-  pendingInverse: Patch
-  undoStack: Step[]
-  redoStack: Step[]
-  commitPendingDelta(): void
-}
-
 interface Store {
   options?: { websocket?: unknown; persistence?: unknown; initialState?: Patch }
   adapters: Adapter[]
   pendingInitialState: Patch | null
-  historyAdapter: History | null
+  historyAdapter: object | null
   ecsAdapter: Adapter & {
     ctx: Context
     components: WorldDef[]
@@ -84,8 +72,6 @@ interface Store {
 }
 
 const needed = ['components', 'singletons', 'prevState', 'stableIdToEntity', 'entityToStableId', 'translateRefsOutbound', 'translateRefsInbound', 'pull', 'push'] as const
-
-const neededOfHistory = ['pendingForward', 'pendingInverse', 'undoStack', 'redoStack', 'commitPendingDelta'] as const
 
 function faultOf({ options, adapters, ecsAdapter, pendingInitialState }: Partial<Store>): string | undefined {
   if (options?.websocket || options?.persistence) return 'create the store without the options websocket and persistence'
@@ -106,7 +92,7 @@ export function insidesOf(canvasStore: object) {
   const fault = faultOf(store ?? {})
   if (fault) throw new TypeError(`weft: ${fault}`)
   const { ecsAdapter: ecs, adapters } = store
-  const history = neededOfHistory.every((name) => name in (store.historyAdapter ?? {})) ? store.historyAdapter : null
+  const history = isKnownHistory(store.historyAdapter) ? store.historyAdapter : null
   const singletonDef = (name: string) => ecs.singletons.find((def) => def.name === name)
   const push = (patch: Patch) => ecs.push([{ patch, origin: origins.room, syncBehavior: 'document' }])
 
@@ -141,6 +127,7 @@ export function insidesOf(canvasStore: object) {
     /** Makes `store.sync` call `frame`, which then drives the store's adapters. So not even an undo reaches the world unchecked. */
     takeOver(frame: () => void, close: () => void): void {
       store.pendingInitialState = null
+      if (history) mendSquashing(history)
       store.adapters = [{ pull: () => [], push: frame, close: () => [{ close }, ...adapters].forEach((adapter) => adapter.close()) }]
     },
 
