@@ -161,6 +161,12 @@ export function resentOutsideLock(finding: RoomFinding): boolean {
   return isResent && hidLostLock({ ...finding, key: place, field: 'to', actual: answer?.[place]?.to })
 }
 
+/** The room lacks an entity's link to a lock, because an earlier page has cleared it offline. This page's answer has supplied it. */
+export function resentLinkToLock({ key, field, actual, before, answer, timeline }: RoomFinding): boolean {
+  const clearedOffline = timeline.moments.some(({ lost, offline }) => !lost && offline?.[key]?.[field] === null)
+  return field === 'to' && actual === answer?.[key]?.to && Boolean(before.view[`${String(actual)}/Layer`]?.locked) && lacks(before, key, field) && clearedOffline
+}
+
 /** The page has cleared or deleted a lost lock offline, or a lost link to a lock. So the room has never learned of the lock, and has taken the page's edits. */
 export function hidLostLock({ key, field, actual, before, returned, answer }: Pick<RoomFinding, 'key' | 'field' | 'actual' | 'before' | 'returned' | 'answer'>): boolean {
   if (returned?.pending[key]?.[field] === undefined || !equal(actual, answer?.[key]?.[field])) return false

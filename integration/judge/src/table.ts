@@ -81,6 +81,10 @@ export const table = {
     limit: 'a page takes an entity out of a locked layer while offline, and the room has lost that entity',
     room: signs.resentOutsideLock,
   },
+  'lost-entity-relocked': {
+    limit: 'a page has brought a lost entity back outside its locked layer, and another page returns that saw it inside',
+    room: signs.resentLinkToLock,
+  },
   'cycle-on-return': {
     limit: 'a page reconnects with a lost or refused parent that forms a cycle with the parents in the room',
     cycle: signs.returnedIntoCycle,
