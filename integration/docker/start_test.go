@@ -182,18 +182,18 @@ func TestStartWarnsWithoutRedisPersistence(t *testing.T) {
 	if code != 0 {
 		t.Errorf("status %d:\n%s", code, output)
 	}
-	if !strings.Contains(output, "keeps nothing on disk") || !strings.Contains(output, "appendonly yes") {
+	if !strings.Contains(output, `"msg":"redis keeps nothing on disk`) || !strings.Contains(output, "appendonly yes") {
 		t.Errorf("no warning:\n%s", output)
 	}
 }
 
-// The recommended settings cause no warning.
+// The recommended settings cause no warning about them. A busy machine may cause others.
 func TestStartAcceptsAppendOnlyFile(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t, "--maxmemory", "1gb", "--maxmemory-policy", "noeviction")
 	p := runWeft(t, r.URL())
 	p.awaitReady(t)
-	if code, output := p.stop(t); code != 0 || strings.Contains(output, "redis ") {
+	if code, output := p.stop(t); code != 0 || strings.Contains(output, `"msg":"redis `) {
 		t.Errorf("status %d:\n%s", code, output)
 	}
 }

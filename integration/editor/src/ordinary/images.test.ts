@@ -10,7 +10,7 @@ import type { User } from './user'
 const svg = (content: string) => ({ type: 'image/svg+xml', base64: btoa(`<svg xmlns="http://www.w3.org/2000/svg" width="200" height="100"><circle r="90"/>${content}</svg>`) })
 const failed = 'Failed to save image'
 const saved = (user: User) => user.page.evaluate(() => window.board!.room.saved())
-const refusals = (user: User) => user.page.evaluate(() => window.app.refusals.splice(0).map(({ rule }) => rule))
+const refusals = (user: User) => user.page.evaluate(() => window.app.refusals.splice(0))
 
 await test("a board's images", async (t) => {
   const site = await startSite(t)
@@ -95,7 +95,7 @@ await test("a board's images", async (t) => {
     ada.line.bytes = 0
     await ada.drop(svg(' '.repeat(3 << 20)))
     await saved(ada)
-    assert.deepEqual([await refusals(ada), ada.line.bytes < 100_000], [['fileSize'], true])
+    assert.deepEqual([(await refusals(ada)).map(({ rule }) => rule), ada.line.bytes < 100_000], [['fileSize'], true])
     for (const user of [ada, bob]) await user.seesImages(failed)
   })
 
@@ -110,7 +110,8 @@ await test("a board's images", async (t) => {
     await site.api.grantSubject({ room: 'muted', subject: 'ada', body: { ttl: '1h', permissions: 'readonly' } })
     await ada.comeOnline()
     await saved(ada)
-    assert.deepEqual(await refusals(ada), ['readonly'])
+    // If the cut has taken the acknowledgement of her edit, that edit is refused as well.
+    assert.deepEqual((await refusals(ada)).flatMap(({ file, rule }) => (file ? rule : [])), ['readonly'])
     for (const user of [ada, bob]) await user.seesImages(failed)
   })
 
