@@ -2,7 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { KeyInput } from 'puppeteer-core'
 import { eventually } from '../eventually'
+import type { Point } from '../person'
 import { assertAlike, isNear } from './screen'
 import { startSite } from './site'
 import type { User } from './user'
@@ -36,6 +38,27 @@ await test('working together', async (t) => {
     assertAlike(await ada.sees(), before, 'the undo has left something')
     await agree()
   })
+
+  const midDrag: [what: string, selection: Point[], grip: Point, keys: KeyInput[]][] = [
+    ['a selection', [[50, 50], [60, 60], [320, 320]], [200, 250], ['Delete']],
+    ["an arrow's end", [], [100, 500], ['Control', 'a']],
+  ]
+  for (const [n, [what, selection, [x, y], keys]] of midDrag.entries()) {
+    await t.test(`${keys.join('+')} throws nothing while ${what} keeps moving`, async () => {
+      await newBoard(`moving-${n}`)
+      await (selection.length ? ada.drag(selection[0], ...selection.slice(1)) : ada.pick('arrow'))
+      for (const step of [() => mouse.move(x, y), () => mouse.down(), () => mouse.move(x + 10, y + 10), () => mouse.move(x + 50, y + 50)]) await ada.step(step())
+      const moving = ada.page.evaluate(async (x, y) => {
+        for (let frame = 0; frame < 30; frame++) {
+          dispatchEvent(new PointerEvent('pointermove', { pointerId: 1, pointerType: 'mouse', buttons: 1, clientX: x + frame, clientY: y }))
+          await window.probe.frame()
+        }
+      }, x + 50, y + 50)
+      await Promise.all([moving, ada.press(...keys)])
+      await ada.step(mouse.up())
+      await agree()
+    })
+  }
 
   await t.test('an editor goes on after exceptions, and is not "saved" while they last', async () => {
     await newBoard('failing')

@@ -168,7 +168,7 @@ export class User {
       await this.frames(4)
       const opened = await openShape()
       if (!opened) continue
-      // A click beside the words of an open text leaves it without a caret, and someone else may remove the shape meanwhile.
+      // A click beside the words of an open text leaves it without a caret (editor-faults.md), and someone else may remove the shape meanwhile.
       await eventually(async () => assert.ok(opened === before || (await hasCaret()) || !(await openShape()), 'a text was opened, and has no caret'))
       return hasCaret()
     }

@@ -156,7 +156,7 @@ export function insidesOf(canvasStore: object) {
     idOf: (entity: number): string | undefined => ecs.entityToStableId.get(entity),
     hasEntity: (id: string): boolean => ecs.stableIdToEntity.has(id),
     has: (id: string, name: string): boolean => find(id, name) !== undefined,
-    singleton: (name: string): Fields | undefined => singletonDef(name)?.snapshot(ecs.ctx),
+    singleton: (name: string): Fields | undefined => (ecs.ctx ? singletonDef(name)?.snapshot(ecs.ctx) : undefined),
     setSingleton: (name: string, fields: Fields): void => singletonDef(name)?.patch(ecs.ctx, fields),
 
     /** Reports whether another entity would take a slot that the application may need. */

@@ -49,6 +49,7 @@ export class WovenEditor {
     this.#selection = new Selection(host)
     this.#texts = new Texts(host)
     if (!root) return
+    root.addEventListener('keydown', (event) => this.#selection.keyPressed(event), { signal, capture: true })
     this.#titles = new Titles(root, host, signal)
     this.#typing = new Typing(root, host, signal)
     // An editor without a provider keeps its images in one browser, and is left alone.

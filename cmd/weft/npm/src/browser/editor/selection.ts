@@ -30,6 +30,15 @@ export class Selection {
     }
   }
 
+  /** A command may remove the selection, or its box and handles, which the editor would drag once more. So it ends a drag of those. */
+  keyPressed({ key, ctrlKey, metaKey }: KeyboardEvent): void {
+    const { world } = this.host
+    const isCommand = key === 'Delete' || key === 'Backspace' || ((ctrlKey || metaKey) && key.length === 1)
+    const dragged = world.singleton('selectionState')?.draggedEntity
+    const isHandle = typeof dragged === 'number' && world.idOf(dragged) === undefined
+    if (isCommand && isHandle) world.setSingleton('selectionState', { draggedEntity: null })
+  }
+
   /** Someone's hold may outlast its shape. It would keep half of the entity in the world. */
   hides(key: string): boolean {
     return isHold(key) && !this.host.view(`${entityOf(key)}/block`)
