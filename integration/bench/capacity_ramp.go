@@ -123,10 +123,11 @@ func (c curve) ramp(measure func(users int) point) curve {
 	return c
 }
 
-// nextLoad takes small steps once the servers' core is mostly busy.
+// nextLoad begins low, because a node that was overloaded takes a while to trust a lighter load. It takes small steps once the
+// servers' core is mostly busy.
 func (c curve) nextLoad() (users int) {
 	if len(c.points) == 0 {
-		return 600 / (1 + c.setup.nodes)
+		return 300 / (1 + c.setup.nodes)
 	}
 	last := c.points[len(c.points)-1]
 	if last.isHeld() && last.cores(last.serverCPU) < 0.65 {

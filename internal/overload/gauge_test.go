@@ -135,6 +135,19 @@ func TestShortOverloadDoesNotSlowEdits(t *testing.T) {
 	})
 }
 
+func TestRecurringSpikesHoldNoEditAfterwards(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var n node
+		for range 20 {
+			n.run(time.Second, 200*ms, ms)
+			n.run(2*time.Second, 0, ms)
+			if now := n.Level(); now.Batch > 24*ms || now.Gather > ms {
+				t.Fatalf("a node without lag holds edits: %+v", now)
+			}
+		}
+	})
+}
+
 func TestNodeThatRestsBetweenBurstsKeepsEveryMoveAndHoldsNoEdit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n node

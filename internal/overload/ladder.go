@@ -41,7 +41,7 @@ func (l *ladder) move(wanted int, elapsed time.Duration) {
 	for l.level < wanted && l.rising >= levels[l.level+1].after {
 		l.level++
 		l.rising -= levels[l.level].after
-		if l.now < l.onTrialTill {
+		if l.now < l.onTrialTill && l.level <= highestHeld {
 			l.beginHold()
 		}
 	}
@@ -58,9 +58,10 @@ func (l *ladder) floor() int {
 	return 0
 }
 
+// beginHold lengthens only the hold of the same level. Otherwise passing spikes would raise the node step by step, and keep it there.
 func (l *ladder) beginHold() {
 	length := shortestHold
-	if l.now < l.hold.began+l.hold.length+trial {
+	if l.level == l.hold.level && l.now < l.hold.began+l.hold.length+trial {
 		length = min(max(4*l.hold.length, shortestHold), longestHold)
 	}
 	l.hold, l.onTrialTill = hold{level: l.level, began: l.now, length: length}, 0

@@ -38,10 +38,14 @@ var levels = []Level{
 	{from: ms, after: 250 * ms, Batch: 16 * ms, BatchPresence: 32 * ms, Gather: ms, GatherPresence: ms},
 	{from: 3 * ms, after: 100 * ms, Batch: 24 * ms, BatchPresence: 24 * ms, Gather: ms, GatherPresence: 64 * ms, Presence: 85 * ms},
 	{from: 12 * ms, Batch: 24 * ms, BatchPresence: 24 * ms, Gather: ms, GatherPresence: 100 * ms, Presence: 225 * ms, Overloaded: true},
-	{from: 18 * ms, after: 600 * ms, Batch: 48 * ms, BatchPresence: 48 * ms, Gather: 32 * ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},
-	{from: 28 * ms, Batch: 96 * ms, BatchPresence: 96 * ms, Gather: 64 * ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},
+	{from: 18 * ms, after: 600 * ms, Batch: 24 * ms, BatchPresence: 24 * ms, Gather: ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},
+	{from: 22 * ms, Batch: 48 * ms, BatchPresence: 48 * ms, Gather: 32 * ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},
+	{from: 30 * ms, Batch: 96 * ms, BatchPresence: 96 * ms, Gather: 64 * ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},
 	{from: 60 * ms, Batch: 96 * ms, BatchPresence: 96 * ms, Gather: 150 * ms, GatherPresence: 150 * ms, Presence: SlowestPresence, Edits: 200 * ms, Overloaded: true},
 }
+
+// highestHeld is the highest level that the ladder holds. The levels above it make edits wait long, so they last only as long as their lag.
+const highestHeld = 5
 
 const ms = time.Millisecond
 
