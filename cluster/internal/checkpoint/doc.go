@@ -22,7 +22,7 @@
 //
 // # Large rooms
 //
-// A page is stored in parts of at most 16 KiB, and no Redis call reads more than about 256 KiB or writes more
+// A page is stored in parts of at most 16 KiB, and no Redis call reads more than about 1 MiB or writes more
 // than 64 KiB. Large saves take turns with the uploads of large messages. This keeps a room or a single value
 // of many megabytes from blocking other rooms or making a lease lapse.
 package checkpoint

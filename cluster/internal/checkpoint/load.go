@@ -23,6 +23,9 @@ import (
 const (
 	// fewFields is the most page fields that are read in the same call as the metadata.
 	fewFields = callBytes / partBytes
+	// ordinaryBytes is the most that is read in one further call. It covers an ordinary board: on a node that is short of
+	// CPU, each reply waits for longer than the whole board takes to parse.
+	ordinaryBytes = 1 << 20
 	// loadAttempts limits how often a load restarts because the checkpoint was replaced.
 	loadAttempts = 10
 	// maxTimestamp is JavaScript's largest safe integer.
@@ -212,11 +215,16 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 	s.fields = len(fields)
 	var parser room.PageParser
 	parse := parser.Parse
+	firstCall := fewFields
 	if len(fields) > fewFields {
-		if err := l.largeTurn(ctx); err != nil {
+		slots := l.large
+		if size := storedSize(l.meta["size"]); size > 0 && size <= ordinaryBytes {
+			slots, firstCall = l.loads, len(fields)
+		}
+		if err := l.turnAmong(ctx, slots); err != nil {
 			return err
 		}
-		defer l.large.Release()
+		defer slots.Release()
 		parse = func(page []byte) error {
 			job := flow.Work(l.room, len(page))
 			if err := l.cpu.Acquire(ctx, job); err != nil {
@@ -228,7 +236,7 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 	}
 	var page []byte
 	at, parts, size, read := 0, 0, 0, 0
-	for rest, n := fields, fewFields; len(rest) > 0; {
+	for rest, n := fields, firstCall; len(rest) > 0; {
 		n = min(n, len(rest))
 		texts, err := l.texts(ctx, rest[:n])
 		if err != nil {
@@ -269,14 +277,14 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 	return nil
 }
 
-// largeTurn waits for memory and then for a slot to read a document with many parts.
-func (l *loading) largeTurn(ctx context.Context) error {
+// turnAmong waits for memory and then for a slot to read a document with many parts.
+func (l *loading) turnAmong(ctx context.Context, slots *flow.Semaphore) error {
 	if l.afford != nil {
 		if err := l.afford(storedSize(l.meta["size"])); err != nil {
 			return err
 		}
 	}
-	return l.large.Acquire(ctx)
+	return slots.Acquire(ctx)
 }
 
 // withRecord adds the state that the room keeps besides its document.

@@ -18,7 +18,7 @@ import (
 // Another owner replaces a checkpoint while it is read.
 func testStoreLoadDuringSave(x *storeTest) {
 	s := newRoomState(x)
-	s.fill(0, 5000, "1")
+	s.fill(0, 15000, "1")
 	last := x.save("r", s.checkpoint(), nil)
 	other := *x
 	other.spy = &spy{}
@@ -27,7 +27,7 @@ func testStoreLoadDuringSave(x *storeTest) {
 	x.spy.set(func(what string, _ redis.Cmder, call func() error) error {
 		if what == "hmget" {
 			if hmgets++; hmgets == 2 {
-				s.fill(0, 5000, "2")
+				s.fill(0, 15000, "2")
 				last = other.save("r", s.checkpoint(), last)
 			}
 		}
@@ -206,5 +206,23 @@ func testStoreSizeOfDeletedRoom(x *storeTest) {
 	x.save("r", s.checkpoint(), nil)
 	if size, err := x.store.Size(x.ctx, 7, "r"); err != nil || size != s.Document().Size() {
 		x.Errorf("size %d, %v; want %d", size, err, s.Document().Size())
+	}
+}
+
+func testStoreOrdinaryBoard(x *storeTest) {
+	s := newRoomState(x)
+	s.fill(0, 2000, "1")
+	x.save("r", s.checkpoint(), nil)
+	hmgets := 0
+	x.spy.set(func(what string, _ redis.Cmder, call func() error) error {
+		if what == "hmget" {
+			hmgets++
+		}
+		return call()
+	})
+	c, _ := x.load("r")
+	x.spy.set(nil)
+	if _, _, same := documents(x, c.Snapshot, s.checkpoint().Snapshot); hmgets != 1 || !same {
+		x.Errorf("%d calls for the pages; the same document: %v", hmgets, same)
 	}
 }

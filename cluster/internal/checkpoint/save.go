@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// callBytes is roughly how much of a document one Redis call reads.
+	// callBytes is roughly how much of a large document one Redis call reads.
 	callBytes = 256 << 10
 	// writeBytes is the same for writes. Appends queue behind them: for 8 ms each at 8 MB/s.
 	writeBytes = 64 << 10

@@ -54,9 +54,9 @@ type Store struct {
 }
 
 const (
-	// loadsAtOnce is how many loads may be in their first (or only) call at a time.
+	// loadsAtOnce is how many loads may be in their first call, or be reading an ordinary board, at a time.
 	loadsAtOnce = 16
-	// largeLoadsAtOnce is how many may be in further calls. It is one less than the connections that
+	// largeLoadsAtOnce is how many larger rooms may be in further calls. It is one less than the connections that
 	// a node has for checkpoints by default. A node with few processors runs fewer, or small rooms wait
 	// longer after a takeover; see "beside large rooms" in make bench-cluster.
 	largeLoadsAtOnce = 3

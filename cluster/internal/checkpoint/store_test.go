@@ -40,6 +40,7 @@ func TestStore(t *testing.T) {
 		"FullRedis":             testStoreFullRedis,
 		"ForgottenScripts":      testStoreForgottenScripts,
 		"LoadDuringSave":        testStoreLoadDuringSave,
+		"OrdinaryBoard":         testStoreOrdinaryBoard,
 		"SizeOfDeletedRoom":     testStoreSizeOfDeletedRoom,
 		"LoadsAndSavesAtOnce":   testStoreLoadsAndSavesAtOnce,
 		"MovedPages":            testStoreMovedPages,

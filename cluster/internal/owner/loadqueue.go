@@ -21,6 +21,7 @@ type loadQueue struct {
 
 	mu       sync.Mutex
 	free     int           // turns
+	ahead    int           // loads under way for which edits wait
 	waiting  []*loadTicket // one per awaited room at most
 	lastEnd  time.Time     // of a turn
 	lastTook time.Duration
@@ -32,10 +33,16 @@ type loadTicket struct {
 	urgent  *atomic.Bool    // its partition's other rooms depend on the load; see [admission.noteUrgency]
 	waiting replog.Priority // guarded by the queue's mu
 	begin   chan struct{}
+	endLead func() // set before begin is closed
 }
 
-// longestLoadTurn ends the turn of a room that is very large, or whose Redis is slow.
-const longestLoadTurn = 100 * time.Millisecond
+const (
+	// longestLoadTurn ends the turn of a room that is very large, or whose Redis is slow.
+	longestLoadTurn = 100 * time.Millisecond
+	// longestLead is how long a room with waiting edits keeps the rooms without any from starting. On a node that is short of
+	// CPU, every load outlasts its turn.
+	longestLead = 2 * time.Second
+)
 
 func newLoadQueue(gauge *overload.Gauge, turns int) *loadQueue {
 	return &loadQueue{gauge: gauge, free: turns}
@@ -69,11 +76,29 @@ func (q *loadQueue) await(ctx context.Context, t *loadTicket) (end func()) {
 		return func() {}
 	}
 	began := time.Now()
-	return flow.Lapse(longestLoadTurn, func() {
+	endTurn := flow.Lapse(longestLoadTurn, func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		q.free++
 		q.lastEnd, q.lastTook = time.Now(), time.Since(began)
+		q.dispatchLocked()
+	})
+	return func() {
+		endTurn()
+		t.endLead()
+	}
+}
+
+// leadLocked lets a load stay ahead, if edits wait for it.
+func (q *loadQueue) leadLocked(t *loadTicket) (end func()) {
+	if t.priority() < replog.EditWaits {
+		return func() {}
+	}
+	q.ahead++
+	return flow.Lapse(longestLead, func() {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.ahead--
 		q.dispatchLocked()
 	})
 }
@@ -92,12 +117,16 @@ func (q *loadQueue) leave(t *loadTicket) bool {
 func (q *loadQueue) dispatchLocked() {
 	for q.free > 0 && len(q.waiting) > 0 {
 		next := slices.MaxFunc(q.waiting, func(a, b *loadTicket) int { return cmp.Compare(a.priority(), b.priority()) })
+		if q.ahead > 0 && next.priority() < replog.EditWaits {
+			return
+		}
 		if left := q.restBefore(next.priority()) - time.Since(q.lastEnd); left > 0 {
 			q.dispatchAfterLocked(left)
 			return
 		}
 		q.free--
 		q.waiting = slices.DeleteFunc(q.waiting, func(t *loadTicket) bool { return t == next })
+		next.endLead = q.leadLocked(next)
 		close(next.begin)
 	}
 }

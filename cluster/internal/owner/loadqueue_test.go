@@ -98,3 +98,17 @@ func TestStuckLoadLosesItsTurn(t *testing.T) {
 		b.expect(t, fmt.Sprint("next at ", longestLoadTurn))
 	})
 }
+
+func TestSlowLoadForEditsStaysAheadOfJoins(t *testing.T) {
+	for _, took := range []time.Duration{3 * longestLoadTurn, 2 * longestLead} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBoards(new(overload.Gauge))
+			end := b.await(t.Context(), &loadTicket{urgent: new(atomic.Bool), waiting: replog.EditWaits})
+			b.load(t.Context(), "joined", replog.JoinWaits)
+			b.load(t.Context(), "edited", replog.EditWaits)
+			time.Sleep(took)
+			end()
+			b.expect(t, fmt.Sprint("edited at ", longestLoadTurn), fmt.Sprint("joined at ", min(took, longestLead)))
+		})
+	}
+}
