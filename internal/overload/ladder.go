@@ -4,7 +4,7 @@ import "time"
 
 // ladder moves a node between the levels. A level that works removes the lag that called for it, so the lag cannot tell
 // whether the level is still needed. The ladder steps down to find out. If it has to come back soon, it holds the level,
-// for longer each time, unless the traffic falls.
+// for longer each time, unless the traffic falls. See also [highestHeld].
 type ladder struct {
 	level       int
 	now         time.Duration // the sum of the elapsed times

@@ -219,7 +219,7 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 	if len(fields) > fewFields {
 		slots := l.large
 		if size := storedSize(l.meta["size"]); size > 0 && size <= ordinaryBytes {
-			slots, firstCall = l.loads, len(fields)
+			slots, firstCall = l.ordinary, len(fields)
 		}
 		if err := l.turnAmong(ctx, slots); err != nil {
 			return err

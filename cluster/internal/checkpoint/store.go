@@ -40,7 +40,7 @@ type Config struct {
 // page does not block other Redis clients for long. No checkpoint refers to their versions until
 // the final call commits the save. If that call never comes, the old checkpoint stays, and the next
 // save removes the leftover parts. When many parts are obsolete, they are removed after the commit
-// in equally short calls. Reads are split the same way.
+// in equally short calls. Large reads are split too.
 //
 // Every save picks a new random id, and takes effect only if Redis still has the id that the save
 // is based on. A call that reaches Redis late or twice is therefore harmless.
@@ -50,12 +50,14 @@ type Store struct {
 	escaped bool
 	cpu     *flow.CPU
 	// Rooms that need more than one call to load do not block small rooms.
-	loads, large *flow.Semaphore
+	loads, ordinary, large *flow.Semaphore
 }
 
 const (
-	// loadsAtOnce is how many loads may be in their first call, or be reading an ordinary board, at a time.
+	// loadsAtOnce is how many loads may be in their first (or only) call at a time.
 	loadsAtOnce = 16
+	// ordinaryLoadsAtOnce is how many ordinary boards may be read and parsed. Each needs a connection for only one call.
+	ordinaryLoadsAtOnce = 4
 	// largeLoadsAtOnce is how many larger rooms may be in further calls. It is one less than the connections that
 	// a node has for checkpoints by default. A node with few processors runs fewer, or small rooms wait
 	// longer after a takeover; see "beside large rooms" in make bench-cluster.
@@ -72,7 +74,8 @@ func New(c Config) *Store {
 	}
 	return &Store{
 		client: c.Client, keys: schema.Keys{Prefix: c.Prefix}, escaped: c.Escaped,
-		cpu: c.CPU, loads: flow.NewSemaphore(loadsAtOnce), large: flow.NewSemaphore(min(largeLoadsAtOnce, flow.HalfOfProcessors())),
+		cpu: c.CPU, loads: flow.NewSemaphore(loadsAtOnce), ordinary: flow.NewSemaphore(ordinaryLoadsAtOnce),
+		large: flow.NewSemaphore(min(largeLoadsAtOnce, flow.HalfOfProcessors())),
 	}
 }
 

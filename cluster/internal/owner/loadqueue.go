@@ -21,7 +21,7 @@ type loadQueue struct {
 
 	mu       sync.Mutex
 	free     int           // turns
-	ahead    int           // loads under way for which edits wait
+	ahead    int           // loads under way for which edits waited when they began
 	waiting  []*loadTicket // one per awaited room at most
 	lastEnd  time.Time     // of a turn
 	lastTook time.Duration
@@ -118,6 +118,7 @@ func (q *loadQueue) dispatchLocked() {
 	for q.free > 0 && len(q.waiting) > 0 {
 		next := slices.MaxFunc(q.waiting, func(a, b *loadTicket) int { return cmp.Compare(a.priority(), b.priority()) })
 		if q.ahead > 0 && next.priority() < replog.EditWaits {
+			q.dispatchAfterLocked(longestLoadTurn) // a ticket may become urgent without notice
 			return
 		}
 		if left := q.restBefore(next.priority()) - time.Since(q.lastEnd); left > 0 {

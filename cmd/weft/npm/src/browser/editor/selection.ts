@@ -9,6 +9,8 @@ import { endsOf } from './route.js'
 
 const uses = ['selected', 'edited', 'held']
 const outline = ['size', 'rotateZ', 'flip']
+/** Select all, paste, cut, redo and undo, as a key or as its place on the keyboard. */
+const changesSelection = /^(Key)?[AVXYZ]$/i
 
 export class Selection {
   /** The blocks that this frame may draw, as they were before. */
@@ -31,9 +33,9 @@ export class Selection {
   }
 
   /** A command may remove the selection, or its box and handles, which the editor would drag once more. So it ends a drag of those. */
-  keyPressed({ key, ctrlKey, metaKey }: KeyboardEvent): void {
+  keyPressed({ key, code, ctrlKey, metaKey }: KeyboardEvent): void {
     const { world } = this.host
-    const isCommand = key === 'Delete' || key === 'Backspace' || ((ctrlKey || metaKey) && key.length === 1)
+    const isCommand = key === 'Delete' || key === 'Backspace' || ((ctrlKey || metaKey) && [key, code].some((name) => changesSelection.test(name)))
     const dragged = world.singleton('selectionState')?.draggedEntity
     const isHandle = typeof dragged === 'number' && world.idOf(dragged) === undefined
     if (isCommand && isHandle) world.setSingleton('selectionState', { draggedEntity: null })
