@@ -7,7 +7,7 @@ redis:
 gossip:
   existingSecret: weft-gossip
 
-# For more than 2000 active users, multiply the resources and the target of messages by the same number.
+# For more than 700 active users, multiply the resources and the target of messages by the same number.
 # There is no CPU limit, because throttling stalls every room of a node.
 resources:
   requests:
@@ -19,10 +19,10 @@ resources:
 autoscaling:
   enabled: true
   minReplicas: 3
-  # Ten busy nodes nearly fill a single Redis: see Sizing in docs/operate.md.
+  # Ten busy nodes are as much as you should plan for a single Redis: see Sizing in docs/operate.md.
   maxReplicas: 10
-  # Less than half of what one core holds: 200 active users, who send 12.8 messages a second each.
-  targetMessagesPerSecond: 2560
+  # About half of what one core holds: 70 active users, who send 12.8 messages a second each.
+  targetMessagesPerSecond: 900
   # Messages miss the memory of idle boards, and fall when a node is overloaded. Saturation covers both.
   targetSaturationPercentage: 60
   targetConnections: 0
