@@ -258,22 +258,25 @@ test-cluster-docker: build $(NODE_TESTS)/node_modules/.package-lock.json ## test
 .PHONY: test-go
 test-go: test-race test-engine ## run test-race and test-engine
 
-# Under the race detector, package cluster runs alone and with few partitions. test-valkey runs it with all of them.
+# Under the race detector, the packages that start whole clusters run apart and with few partitions. test-valkey runs
+# package cluster with all of them.
 RACE_TEST      = CGO_ENABLED=1 go test -race -shuffle=on -timeout 30m
 SMALL_CLUSTER  = -tags weftfew ./cluster
-EXCEPT_CLUSTER = $$(go list ./... | grep -v '/cluster$$')
+SMALL_SERVERS  = -tags weftfew . ./cmd/weft/internal/commands ./cmd/weft/internal/server
+EXCEPT_CLUSTER = $$(go list ./... | grep -vE '(weftsync/weft|/cluster|/internal/commands|/internal/server)$$')
 
 # Fills the build cache for test-race, and links nothing.
 .PHONY: build-race
 build-race:
 	CGO_ENABLED=1 go list -race -export -test -f '{{""}}' $(EXCEPT_CLUSTER)
-	CGO_ENABLED=1 go list -race -export -test -f '{{""}}' $(SMALL_CLUSTER)
+	CGO_ENABLED=1 go list -race -export -test -f '{{""}}' $(SMALL_SERVERS) ./cluster
 
 .PHONY: test-race
 test-race: ## run all Go tests with the race detector (some use redis-server, Postgres and versitygw)
 	$(INSTALL) gcc redis-server postgres pgbouncer versitygw
 	status=0; \
 	$(RACE_TEST) -p 3 -parallel 4 $(EXCEPT_CLUSTER) || status=1; \
+	$(RACE_TEST) -p 3 -parallel 4 $(SMALL_SERVERS) || status=1; \
 	$(RACE_TEST) -parallel 8 $(SMALL_CLUSTER) || status=1; \
 	exit $$status
 

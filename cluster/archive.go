@@ -193,12 +193,25 @@ func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g 
 		return nil
 	}
 	if err = n.awaitArchived(ctx, id, info.Timestamp); err == nil {
-		err = n.config.archive.Sweep(ctx, id)
+		err = errors.Join(n.config.archive.Sweep(ctx, id), n.awaitSettled(ctx, id, at))
 	}
 	if err != nil {
 		return fmt.Errorf("the room is deleted, but the archive may still have its content: %w", err)
 	}
 	return nil
+}
+
+// awaitSettled returns once Redis knows that a room is archived up to the given time. Until then, a new owner would
+// write it again.
+func (n *Node) awaitSettled(ctx context.Context, id string, upto time.Time) error {
+	i := n.life.Load()
+	upto = upto.Add(time.Second) // an owner only estimates Redis's clock
+	for wait := (flow.Backoff{First: 5 * time.Millisecond, Longest: time.Second}); ; wait.Wait(ctx) {
+		dueSince, err := i.Control.ZMScore(ctx, i.Keys.Due(replog.PartitionOf(id)), id).Result()
+		if err != nil || dueSince[0] == 0 || int64(dueSince[0]) > upto.UnixMilli() {
+			return err
+		}
+	}
 }
 
 // awaitTrim returns once a log is trimmed up to the given time.

@@ -52,6 +52,8 @@ type Sender struct {
 	config  Config
 	client  *http.Client
 	metrics *metrics
+	// troubled limits the log of queue errors, since a node's many queues fail together.
+	troubled rate.Sometimes
 
 	mu      sync.Mutex
 	targets []*target
@@ -83,6 +85,7 @@ func NewSender(c Config) (*Sender, error) {
 		c.schedule = schedule
 	}
 	s := &Sender{config: c, client: newClient(c.AllowPrivate, c.Timeout), metrics: newMetrics(), changed: make(chan struct{})}
+	s.troubled.Interval = queuePause
 	if c.Registerer == nil {
 		return s, nil
 	}
@@ -185,7 +188,7 @@ func remember(ctx context.Context, q Queue, targets []*target) error {
 // trouble logs a queue error.
 func (s *Sender) trouble(ctx context.Context, err error) {
 	if ctx.Err() == nil {
-		s.config.Logger.Warn("the webhook queue does not answer; retrying", "error", err)
+		s.troubled.Do(func() { s.config.Logger.Warn("the webhook queue does not answer; retrying", "error", err) })
 	}
 }
 

@@ -69,14 +69,15 @@ func (p *Partition) takeDue() (due map[string]*tracked, wait time.Duration) {
 // what is left.
 func (p *Partition) update(ctx context.Context, name string, r *tracked) (err error) {
 	p.mu.Lock()
-	c := new(r.stored)
+	c, onlyCompared := new(r.stored), !r.unarchived()
 	p.mu.Unlock()
 	if c.snapshot == nil {
 		c, err = p.read(ctx, name)
 		defer c.claim.Free()
 	}
 	if err == nil {
-		err = p.put(ctx, name, r, c, false)
+		// A final write does not put back a deleted room that the application has removed from its storage.
+		err = p.put(ctx, name, r, c, onlyCompared && c.snapshot.Deleted())
 	}
 	r.redis.Lock() // so that no flush comes between what Redis is told and what the room knows
 	defer r.redis.Unlock()
