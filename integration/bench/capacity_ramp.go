@@ -123,8 +123,7 @@ func (c curve) ramp(measure func(users int) point) curve {
 	return c
 }
 
-// nextLoad begins low, because a node that was overloaded takes a while to trust a lighter load. It takes small steps once the
-// servers' core is mostly busy.
+// nextLoad begins below the limit of a slow core with full boards. It takes small steps once the servers' core is mostly busy.
 func (c curve) nextLoad() (users int) {
 	if len(c.points) == 0 {
 		return 300 / (1 + c.setup.nodes)

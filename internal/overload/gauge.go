@@ -54,7 +54,8 @@ func (g *Gauge) Distance() (farthest time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, r := range g.redis {
-		farthest = max(farthest, r.distance())
+		atLeast, _ := r.distance()
+		farthest = max(farthest, atLeast)
 	}
 	return farthest
 }
@@ -90,7 +91,7 @@ func (g *Gauge) Pinged(master string, took time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if r := g.redis[master]; r != nil {
-		r.pings = append(r.pings, ping{time.Now(), max(0, took-g.node.mean.lag)})
+		r.pings = append(r.pings, ping{time.Now(), took, g.node.mean.lag})
 	}
 }
 

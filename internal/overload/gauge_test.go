@@ -200,3 +200,18 @@ func TestSlowMasterShowsAmongQuickOnes(t *testing.T) {
 		}
 	})
 }
+
+func TestSpikesThatALevelDoesNotCureLeaveNoLongHold(t *testing.T) {
+	for pause := time.Second; pause <= 4*time.Second; pause += 250 * ms {
+		synctest.Test(t, func(t *testing.T) {
+			var n node
+			for range 15 {
+				n.run(pause, 0, ms)
+				n.run(400*ms, 200*ms, ms)
+			}
+			if n.run(6*time.Second, 0, ms); n.Level().Overloaded {
+				t.Errorf("after spikes %v apart, the node stays overloaded: %+v", pause, n.Level())
+			}
+		})
+	}
+}

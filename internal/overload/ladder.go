@@ -19,6 +19,7 @@ type hold struct {
 	began, length time.Duration
 	rates         float64 // the sum of the rates of messages meanwhile
 	windows       int     // their number
+	outrun        bool    // the lag has called for a higher level all the same
 }
 
 const (
@@ -36,6 +37,9 @@ func (l *ladder) move(wanted int, elapsed time.Duration) {
 			l.level, l.onTrialTill = lower, l.now+trial
 		}
 		return
+	}
+	if h := &l.hold; l.now >= h.began+obeyedAfter && l.now < h.began+h.length {
+		h.outrun = true
 	}
 	l.rising += elapsed
 	for l.level < wanted && l.rising >= levels[l.level+1].after {
@@ -58,10 +62,11 @@ func (l *ladder) floor() int {
 	return 0
 }
 
-// beginHold lengthens only the hold of the same level. Otherwise passing spikes would raise the node step by step, and keep it there.
+// beginHold lengthens only a hold of the same level that has worked. Otherwise spikes, as from a burst of joins, would slow
+// the node long after they have passed.
 func (l *ladder) beginHold() {
 	length := shortestHold
-	if l.level == l.hold.level && l.now < l.hold.began+l.hold.length+trial {
+	if l.level == l.hold.level && !l.hold.outrun && l.now < l.hold.began+l.hold.length+trial {
 		length = min(max(4*l.hold.length, shortestHold), longestHold)
 	}
 	l.hold, l.onTrialTill = hold{level: l.level, began: l.now, length: length}, 0

@@ -51,8 +51,9 @@ type redisLag struct {
 }
 
 type ping struct {
-	at   time.Time
-	took time.Duration
+	at      time.Time
+	took    time.Duration
+	nodeLag time.Duration // the ping may have waited that long for the node
 }
 
 const (
@@ -67,20 +68,20 @@ const (
 func (r *redisLag) appended(took time.Duration) (slow bool) {
 	r.pings = slices.DeleteFunc(r.pings, func(p ping) bool { return time.Since(p.at) > redisMemory })
 	var excess time.Duration
-	if len(r.pings) > 0 {
-		excess = max(0, took-r.distance()*5/4-nearby) / 2 // a long line also has jitter
+	if _, atMost := r.distance(); len(r.pings) > 0 {
+		excess = max(0, took-atMost*5/4-nearby) / 2 // a long line also has jitter
 	}
 	r.excess.add(excess, time.Since(r.appendedAt))
 	r.appendedAt = time.Now()
 	return took > nearby
 }
 
-// distance returns the quickest of the recent pings, or 0 without any.
-func (r *redisLag) distance() (least time.Duration) {
+// distance returns the bounds of the quickest recent round trip, or 0 without any ping.
+func (r *redisLag) distance() (atLeast, atMost time.Duration) {
 	for n, p := range r.pings {
-		if n == 0 || p.took < least {
-			least = p.took
+		if n == 0 || p.took < atMost {
+			atLeast, atMost = max(0, p.took-p.nodeLag), p.took
 		}
 	}
-	return least
+	return atLeast, atMost
 }
