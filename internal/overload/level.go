@@ -7,7 +7,7 @@ type Level struct {
 	from  time.Duration // the lag at which the level begins
 	after time.Duration // how long that lag must last at the level below, so that a short spike slows no edit
 
-	// Batch is the least time between two round trips to Redis, and BatchPresence the same for rooms in which only presence waits.
+	// Batch is the least time between two round trips to Redis, and BatchPresence the same if only presence waits.
 	Batch, BatchPresence time.Duration
 	// Gather is the least time between two writes to a socket, and GatherPresence the same if only presence waits.
 	Gather, GatherPresence time.Duration

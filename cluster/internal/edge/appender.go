@@ -33,8 +33,8 @@ type appender struct {
 	script  redisx.Pipelined
 
 	// run owns these.
-	began, presenceBegan time.Time // the last round, and the last that took presence
-	overflowed           bool      // the last round could not take everything
+	began      time.Time // the last round
+	overflowed bool      // the last round could not take everything
 
 	mu   sync.Mutex
 	list []*partition // partitions with something to append
@@ -69,7 +69,8 @@ const (
 func (a *appender) run(ctx context.Context) {
 	wait := flow.Backoff{}
 	for flow.Until(ctx, a.kicked) {
-		round := a.take(ctx, a.awaitTick(ctx))
+		a.awaitTick(ctx)
+		round := a.take(ctx)
 		switch {
 		case len(round) == 0:
 		case a.append(ctx, round):
@@ -80,30 +81,20 @@ func (a *appender) run(ctx context.Context) {
 	}
 }
 
-// awaitTick lets more items join the round, and reports whether presence is due. Presence always waits for its tick, and
-// edits only if the node is behind. Ticks follow the wall clock, so all nodes append together, and the outputs for a room
-// share their writes to links and sockets too. Nothing waits if the last round left items behind.
-func (a *appender) awaitTick(ctx context.Context) (withPresence bool) {
-	level := a.edge.env.Load.Level()
-	if !a.overflowed {
-		sleepToTick(ctx, a.presenceBegan, level.BatchPresence, a.hurried)
+// awaitTick lets more items join the round. Presence waits for its tick or for an edit, and edits only if the node is
+// behind. Ticks follow the wall clock, so all nodes append together, and the outputs for a room share their writes to links
+// and sockets too. Nothing waits if the last round left items behind.
+func (a *appender) awaitTick(ctx context.Context) {
+	if level := a.edge.env.Load.Level(); !a.overflowed {
+		sleepToTick(ctx, a.began, level.BatchPresence, a.hurried)
 		sleepToTick(ctx, a.began, level.Batch, nil)
 	}
 	a.began = time.Now()
-	withPresence = a.overflowed || untilTick(a.presenceBegan, level.BatchPresence) <= 0
-	if withPresence {
-		a.presenceBegan = a.began
-	}
-	return withPresence
 }
 
-// untilTick returns the time until the first tick after last, even if the wall clock has been set meanwhile.
-func untilTick(last time.Time, tick time.Duration) time.Duration {
-	return tick - last.Sub(last.Truncate(tick)) - time.Since(last)
-}
-
+// sleepToTick waits for the first tick after last, even if the wall clock has been set meanwhile.
 func sleepToTick(ctx context.Context, last time.Time, tick time.Duration, wake <-chan struct{}) {
-	if d := untilTick(last, tick); d > 0 {
+	if d := tick - last.Sub(last.Truncate(tick)) - time.Since(last); d > 0 {
 		flow.Sleep(ctx, d, wake)
 	}
 }
@@ -124,7 +115,7 @@ type appending struct {
 // take fills one round with at most one batch per partition. Partitions with little pending go
 // first. The others take turns, and a quarter of the round is reserved for them. One of them may
 // send a message longer than its share.
-func (a *appender) take(ctx context.Context, withPresence bool) (round []appending) {
+func (a *appender) take(ctx context.Context) (round []appending) {
 	select {
 	case <-a.hurried: // this round serves it
 	default:
@@ -133,9 +124,6 @@ func (a *appender) take(ctx context.Context, withPresence bool) (round []appendi
 	list := a.list
 	a.list = nil
 	a.mu.Unlock()
-	if !withPresence {
-		list = slices.DeleteFunc(list, a.keepsPresence)
-	}
 	a.overflowed = false
 	whole := a.edge.env.Load.Widen(maxRound)
 	space := whole
@@ -168,17 +156,6 @@ func (a *appender) take(ctx context.Context, withPresence bool) (round []appendi
 		flow.Wake(a.kicked)
 	}
 	return round
-}
-
-// keepsPresence leaves a partition for a later round if it has only presence.
-func (a *appender) keepsPresence(p *partition) bool {
-	p.sending.Lock()
-	defer p.sending.Unlock()
-	keeps := p.sender.OnlyPresence()
-	if keeps {
-		a.kick(p)
-	}
-	return keeps
 }
 
 func (p *partition) isShort(most int) bool {

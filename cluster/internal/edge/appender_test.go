@@ -15,7 +15,8 @@ func nextRound(t *testing.T, a *appender) (items int, waited time.Duration) {
 	began := time.Now()
 	for items == 0 {
 		<-a.kicked
-		for _, x := range a.take(t.Context(), a.awaitTick(t.Context())) {
+		a.awaitTick(t.Context())
+		for _, x := range a.take(t.Context()) {
 			x.p.sender.Appended(x.b)
 			x.p.dirty = false
 			items += len(x.b.Items)
@@ -46,15 +47,11 @@ func TestPresenceWaitsForCompanyAndEditsDoNot(t *testing.T) {
 		want("cursors right after a round", 2, tick)
 		cursors(4, 5)
 		edit(6)
-		want("an edit, without the cursors of other partitions", 1, 0)
-		edit(4)
-		want("an edit behind a cursor", 2, 0)
-		want("the cursor that was left", 1, tick)
+		want("an edit, with the cursors that wait", 3, 0)
 
 		cursors(7)
 		time.AfterFunc(tick/4, func() { edit(8) })
-		want("an edit that comes while a cursor waits", 1, tick/4)
-		want("that cursor", 1, tick*3/4)
+		want("an edit that comes while a cursor waits", 2, tick/4)
 
 		for range 100 {
 			e.env.Load.Sample(overload.Wait{ForCPU: time.Second}, time.Second)
@@ -78,7 +75,7 @@ func TestSmallBatchesGoFirst(t *testing.T) {
 		brief := 100 + round
 		e.Send(brief, replog.Item{Kind: replog.ItemMessage, Room: "r", Session: "s", Text: make([]byte, 100)})
 		size := 0
-		for _, x := range e.appender.take(t.Context(), true) {
+		for _, x := range e.appender.take(t.Context()) {
 			size += len(x.data)
 			gone[x.p.number] = true
 		}

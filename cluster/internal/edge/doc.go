@@ -27,7 +27,7 @@
 // would have to ask every edge for its cursors, and an acknowledged cursor update could be lost. With
 // presence in the log and in the checkpoint, a new owner knows every cursor without asking. To keep this
 // cheap, a partition that has only presence is appended on a tick, together with all others. An edit is appended
-// at once, with its partition's presence, unless the node is behind. Package pacing has the table of all waits.
+// at once, with all waiting presence, unless the node is behind. Package pacing has the table of all waits.
 //
 // # Large messages
 //

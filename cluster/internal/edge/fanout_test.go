@@ -40,7 +40,7 @@ func TestLargeFanoutDoesNotBlockSenders(t *testing.T) {
 	}})
 	<-s.entered
 	e.Send(partition, replog.Item{Kind: replog.ItemMessage, Room: "crowd", Session: "s1", Text: []byte("{}")})
-	if round := e.appender.take(t.Context(), true); len(round) != 1 {
+	if round := e.appender.take(t.Context()); len(round) != 1 {
 		t.Errorf("%d batches go to the log", len(round))
 	}
 	close(s.free)
