@@ -99,6 +99,10 @@ export const table = {
     fault: 'a room loses changes twice, and two pages resend the same component',
     room: signs.suppliedAfterTwoLosses,
   },
+  'author-returns-last': {
+    fault: "a room loses a student's new note with a teacher's edit, and a classmate's page returns first, then the teacher's, then the student's",
+    room: signs.authorOverrodeLaterCopy,
+  },
   'removed-field-stays': {
     fault: 'a restore removes a field from a component, and the room then loses changes',
     screen: signs.resentRemovedField,
