@@ -201,7 +201,8 @@ func TestSlowMasterShowsAmongQuickOnes(t *testing.T) {
 	})
 }
 
-func TestSpikesThatALevelDoesNotCureLeaveNoLongHold(t *testing.T) {
+// Spikes that come every few seconds look like a load that needs a level, so that level may be held once more.
+func TestNodeRecoversFromRepeatedSpikes(t *testing.T) {
 	for pause := time.Second; pause <= 4*time.Second; pause += 250 * ms {
 		synctest.Test(t, func(t *testing.T) {
 			var n node
@@ -211,6 +212,9 @@ func TestSpikesThatALevelDoesNotCureLeaveNoLongHold(t *testing.T) {
 			}
 			if n.run(6*time.Second, 0, ms); n.Level().Overloaded {
 				t.Errorf("after spikes %v apart, the node stays overloaded: %+v", pause, n.Level())
+			}
+			if n.run(longestHold, 0, ms); n.Level().Busy() {
+				t.Errorf("after spikes %v apart, the node does not recover: %+v", pause, n.Level())
 			}
 		})
 	}
