@@ -88,11 +88,19 @@ func rampInTurns(t *trial, setups []setup) [][]curve {
 				start = rounds[n][round-1].lightLoads()
 			}
 			t.onStage(s, replay.Manner{}, func(st *stage) {
-				rounds[n] = append(rounds[n], start.ramp(st.measureAt))
+				rounds[n] = append(rounds[n], start.ramp(st.measureStep))
 			})
 		}
 	}
 	return rounds
+}
+
+// measureStep measures a load a second time if it is not held, since its first seconds include the first saves of its new boards.
+func (s *stage) measureStep(users int) point {
+	if p := s.measureAt(users); p.isHeld() {
+		return p
+	}
+	return s.measureFor(s.duration)
 }
 
 // lightLoads returns the part of a curve that is so far from the limit that a further round need not repeat it.
