@@ -193,7 +193,7 @@ func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g 
 		return nil
 	}
 	if err = n.awaitArchived(ctx, id, info.Timestamp); err == nil {
-		err = errors.Join(n.config.archive.Sweep(ctx, id), n.awaitSettled(ctx, id, at))
+		err = errors.Join(n.config.archive.Sweep(ctx, id), n.awaitSettled(ctx, id))
 	}
 	if err != nil {
 		return fmt.Errorf("the room is deleted, but the archive may still have its content: %w", err)
@@ -201,15 +201,17 @@ func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g 
 	return nil
 }
 
-// awaitSettled returns once Redis knows that a room is archived up to the given time. Until then, a new owner would
-// write it again.
-func (n *Node) awaitSettled(ctx context.Context, id string, upto time.Time) error {
+// awaitSettled returns once Redis knows that a deleted room is archived, or once the room exists again. Until then, a new
+// owner would write the deletion again.
+func (n *Node) awaitSettled(ctx context.Context, id string) error {
 	i := n.life.Load()
-	upto = upto.Add(time.Second) // an owner only estimates Redis's clock
 	for wait := (flow.Backoff{First: 5 * time.Millisecond, Longest: time.Second}); ; wait.Wait(ctx) {
 		dueSince, err := i.Control.ZMScore(ctx, i.Keys.Due(replog.PartitionOf(id)), id).Result()
-		if err != nil || dueSince[0] == 0 || int64(dueSince[0]) > upto.UnixMilli() {
+		if err != nil || dueSince[0] == 0 {
 			return err
+		}
+		if _, err := n.Info(ctx, id); err == nil {
+			return nil
 		}
 	}
 }

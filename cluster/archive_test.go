@@ -499,3 +499,32 @@ func TestEraseLeavesNothingInRedis(t *testing.T) {
 		})
 	}
 }
+
+func TestErasureDoesNotWaitForTheRoomsNextLife(t *testing.T) {
+	s := newSite(t)
+	n := s.node("a", neverWrites)
+	drawAndGo(t, n, "room", "old")
+	writing, created := make(chan struct{}), make(chan struct{})
+	begin := sync.OnceFunc(func() { close(writing) })
+	s.intercept(func(_ context.Context, _, op, key string, call func() error) error {
+		if op == "put" && strings.HasPrefix(key, "heads/") {
+			begin()
+			<-created
+		}
+		return call()
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
+	defer cancel()
+	erased := make(chan error, 1)
+	go func() { erased <- n.Erase(ctx, "room", 0, room.Guard{}) }()
+	select {
+	case <-writing:
+	case err := <-erased:
+		t.Fatalf("the erasure has ended without a write: %v", err)
+	}
+	func() {
+		defer close(created)
+		drawAndGo(t, n, "room", "new")
+	}()
+	check(t, <-erased)
+}
