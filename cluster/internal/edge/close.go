@@ -110,6 +110,8 @@ func (e *Edge) ClosePaced(ctx context.Context, c protocol.Close) {
 	if left := e.closeSlowly(ctx, c, func(*subscriber) bool { return true }); left > 0 {
 		e.env.Log.Warn("no time left to close sockets gradually; closing the rest at once", "sockets", left)
 	}
+	ctx, enough := flow.MostOf(ctx) // the node has yet to leave the cluster
+	defer enough()
 	ctx, cancel := context.WithTimeout(ctx, lastWords)
 	defer cancel()
 	for e.count.Load() > 0 && flow.Sleep(ctx, departPoll, nil) {
