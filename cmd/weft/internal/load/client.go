@@ -145,14 +145,14 @@ func (c *client) process(b []byte, s *scratch) error {
 func (c *client) message(op ws.OpCode, payload []byte, whole bool) {
 	switch op {
 	case ws.OpPing:
-		var out bytes.Buffer
 		// A pong that cannot be written means that the connection has ended, which the reader sees.
-		_ = c.write(&out, ws.OpPong, payload)
+		_ = c.write(new(bytes.Buffer), ws.OpPong, payload)
 		return
 	case ws.OpText:
 	case ws.OpClose:
 		code, _ := ws.ParseCloseFrameData(payload)
 		c.closed = closedError(code)
+		_ = c.write(new(bytes.Buffer), ws.OpClose, nil) // a server that stops waits for this answer
 		return
 	default:
 		return
