@@ -81,6 +81,8 @@ func TestNotesWarnOfBlindMonitoring(t *testing.T) {
 		{"{autoscaling: {enabled: true}, networkPolicy: {enabled: true, adminFrom: [{podSelector: {}}]}}", "networkPolicy.adminFrom", false},
 		{"{autoscaling: {enabled: true, targetConnections: 0}, networkPolicy: {enabled: true}}", "networkPolicy.adminFrom", false},
 		{"autoscaling: {enabled: true}", "targetSaturationPercentage", true},
+		{"autoscaling: {enabled: true, targetSaturationPercentage: 20}", "keep adding nodes", true},
+		{"autoscaling: {enabled: true, targetSaturationPercentage: 60}", "keep adding nodes", false},
 		{"serviceMonitor: {enabled: true}", "serviceMonitor.labels.release", true},
 		{"prometheusRule: {enabled: true}", "prometheusRule.labels.release", true},
 	} {

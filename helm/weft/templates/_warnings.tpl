@@ -30,6 +30,8 @@
 {{- end }}
 {{- if and (include "weft.scalesOnPodMetrics" .) (not $v.autoscaling.targetSaturationPercentage) }}
 - The autoscaler does not notice when nodes are overloaded or short of memory. Set autoscaling.targetSaturationPercentage to 60.
+{{- else if and $v.autoscaling.targetSaturationPercentage (le (int $v.autoscaling.targetSaturationPercentage) 25) }}
+- A node with light traffic has a saturation of 25 %, so the autoscaler will keep adding nodes. Set autoscaling.targetSaturationPercentage to 60.
 {{- end }}
 {{- end }}
 {{- if include "weft.autoscaled" . }}
