@@ -58,8 +58,8 @@ const (
 	loadsAtOnce = 16
 	// ordinaryLoadsAtOnce is how many ordinary boards may be read and parsed. Each needs a connection for only one call.
 	ordinaryLoadsAtOnce = 4
-	// largeLoadsAtOnce is how many larger rooms may be in further calls. It is one less than the connections that
-	// a node has for checkpoints by default. A node with few processors runs fewer, or small rooms wait
+	// largeLoadsAtOnce is how many larger rooms may be in further calls. It leaves one of a node's default connections
+	// for checkpoints to the short reads of the other rooms. A node with few processors runs fewer, or small rooms wait
 	// longer after a takeover; see "beside large rooms" in make bench-cluster.
 	largeLoadsAtOnce = 3
 )
