@@ -161,18 +161,27 @@ func (i *incarnation) recoverRoom(ctx context.Context, id string, s *room.Snapsh
 	return err
 }
 
-// awaitArchived returns once the archive has a room's given timestamp, or a later one.
-func (n *Node) awaitArchived(ctx context.Context, id string, timestamp int64) error {
-	for wait := (flow.Backoff{First: 5 * time.Millisecond, Longest: time.Second}); timestamp > 0; wait.Wait(ctx) {
-		summaries, err := n.config.archive.Summaries(ctx, []string{id})
-		if err != nil || summaries[id].Info.Timestamp >= timestamp {
+// pollUntil asks done, less and less often, until it reports true or an error, or ctx ends.
+func pollUntil(ctx context.Context, done func() (bool, error)) error {
+	for wait := (flow.Backoff{First: 5 * time.Millisecond, Longest: time.Second}); ; wait.Wait(ctx) {
+		if ok, err := done(); ok || err != nil {
 			return err
 		}
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 	}
-	return nil
+}
+
+// awaitArchived returns once the archive has a room's given timestamp, or a later one.
+func (n *Node) awaitArchived(ctx context.Context, id string, timestamp int64) error {
+	if timestamp <= 0 {
+		return nil
+	}
+	return pollUntil(ctx, func() (bool, error) {
+		summaries, err := n.config.archive.Summaries(ctx, []string{id})
+		return summaries[id].Info.Timestamp >= timestamp, err
+	})
 }
 
 // Erase implements [room.Eraser]. It removes the content from Redis and from [Config.Storage]. It may
@@ -205,30 +214,28 @@ func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g 
 // owner would write the deletion again.
 func (n *Node) awaitSettled(ctx context.Context, id string) error {
 	i := n.life.Load()
-	for wait := (flow.Backoff{First: 5 * time.Millisecond, Longest: time.Second}); ; wait.Wait(ctx) {
+	return pollUntil(ctx, func() (bool, error) {
 		dueSince, err := i.Control.ZMScore(ctx, i.Keys.Due(replog.PartitionOf(id)), id).Result()
 		if err != nil || dueSince[0] == 0 {
-			return err
+			return true, err
 		}
-		if _, err := n.Info(ctx, id); err == nil {
-			return nil
-		}
-	}
+		_, err = n.Info(ctx, id)
+		return err == nil, nil
+	})
 }
 
 // awaitTrim returns once a log is trimmed up to the given time.
 func (n *Node) awaitTrim(ctx context.Context, partition int, upto time.Time) error {
 	i := n.life.Load()
-	for wait := (flow.Backoff{First: 5 * time.Millisecond, Longest: time.Second}); ; wait.Wait(ctx) {
+	return pollUntil(ctx, func() (bool, error) {
 		fields, err := i.Control.HMGet(ctx, i.Keys.Base(partition), "position").Result()
 		if err != nil {
-			return err
+			return false, err
 		}
 		text, _ := fields[0].(string)
-		if position, _ := replog.ParseID(text); int64(position.MS) >= upto.UnixMilli() {
-			return nil
-		}
-	}
+		position, _ := replog.ParseID(text)
+		return int64(position.MS) >= upto.UnixMilli(), nil
+	})
 }
 
 var errNoArchive = fmt.Errorf("this node has no archive: %w", errors.ErrUnsupported)
