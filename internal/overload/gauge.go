@@ -107,7 +107,7 @@ func (g *Gauge) Sample(w Wait, elapsed time.Duration) {
 	defer g.mu.Unlock()
 	g.node.add(w, elapsed)
 	_, lag := g.worstLocked()
-	wanted := levelFor(lag, g.ladder.level)
+	wanted := levelFor(lag, min(g.ladder.level, g.ladder.wanted))
 	if g.traffic.tooLittleToBatch && !levels[wanted].Overloaded {
 		wanted = 0
 	}

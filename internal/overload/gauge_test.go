@@ -201,21 +201,24 @@ func TestSlowMasterShowsAmongQuickOnes(t *testing.T) {
 	})
 }
 
-// Spikes that come every few seconds look like a load that needs a level, so that level may be held once more.
+// Lag that returns more than once a second is no spike, but a load.
 func TestNodeRecoversFromRepeatedSpikes(t *testing.T) {
-	for pause := time.Second; pause <= 4*time.Second; pause += 250 * ms {
-		synctest.Test(t, func(t *testing.T) {
-			var n node
-			for range 15 {
-				n.run(pause, 0, ms)
-				n.run(400*ms, 200*ms, ms)
+	synctest.Test(t, func(t *testing.T) {
+		for _, spike := range []struct{ lag, length time.Duration }{
+			{5 * ms, 400 * ms}, {5 * ms, time.Second}, {20 * ms, 200 * ms}, {20 * ms, 400 * ms}, {200 * ms, 400 * ms}, {200 * ms, time.Second},
+		} {
+			for pause := time.Second; pause <= 5*time.Second; pause += 250 * ms {
+				for _, spikes := range []int{3, 4, 14} {
+					var n node
+					for range spikes {
+						n.run(pause, 0, ms)
+						n.run(spike.length, spike.lag, ms)
+					}
+					if n.run(6*time.Second, 0, ms); n.Level().Presence > 0 || n.Level().Batch > 0 {
+						t.Errorf("after %d spikes of %v, %v apart, the node still slows its users: %+v", spikes, spike, pause, n.Level())
+					}
+				}
 			}
-			if n.run(6*time.Second, 0, ms); n.Level().Overloaded {
-				t.Errorf("after spikes %v apart, the node stays overloaded: %+v", pause, n.Level())
-			}
-			if n.run(longestHold, 0, ms); n.Level().Busy() {
-				t.Errorf("after spikes %v apart, the node does not recover: %+v", pause, n.Level())
-			}
-		})
-	}
+		}
+	})
 }

@@ -32,7 +32,7 @@ const (
 // levels are ordered by lag. Doing less lowers the lag, so a node settles at the first level at which it keeps up. An edit
 // meets the lag about six times on its way, so it is batched only once that costs as much as the batch.
 // `make bench-capacity` measures the outcome.
-var levels = []Level{
+var levels = [...]Level{
 	{BatchPresence: 8 * ms},
 	{from: 100 * time.Microsecond, BatchPresence: 16 * ms, GatherPresence: ms},
 	{from: ms, after: 250 * ms, Batch: 16 * ms, BatchPresence: 32 * ms, Gather: ms, GatherPresence: ms},
