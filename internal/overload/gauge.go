@@ -4,7 +4,7 @@
 // The measure is lag: how long a ready socket waits for a CPU, or how much longer Redis takes than its distance explains.
 // A rate of messages would not do, since the same rate is light for one machine and too much for another. Doing less must
 // look neither like more load nor like recovery: the bursts that batching causes do not count (lag.go), and a level that
-// has proved necessary is kept (ladder.go).
+// has proved necessary is held for a while (ladder.go).
 package overload
 
 import (
@@ -33,6 +33,7 @@ type Gauge struct {
 	mu        sync.Mutex
 	node      nodeLag
 	redis     map[string]*redisLag // by master
+	wanted    int                  // the level that the lag calls for
 	ladder    ladder
 	traffic   traffic
 	exhausted time.Duration // how long the node has been at its last level
@@ -107,14 +108,14 @@ func (g *Gauge) Sample(w Wait, elapsed time.Duration) {
 	defer g.mu.Unlock()
 	g.node.add(w, elapsed)
 	_, lag := g.worstLocked()
-	wanted := levelFor(lag, min(g.ladder.level, g.ladder.wanted))
-	if g.traffic.tooLittleToBatch && !levels[wanted].Overloaded {
-		wanted = 0
+	g.wanted = levelFor(lag, min(g.wanted, g.ladder.level)) // a level that is merely held is not reached
+	if g.traffic.tooLittleToBatch && !levels[g.wanted].Overloaded {
+		g.wanted = 0
 	}
-	g.ladder.move(wanted, elapsed)
+	g.ladder.move(g.wanted, elapsed)
 	g.level.Store(int32(g.ladder.level))
 	g.exhausted += elapsed
-	if wanted < len(levels)-1 || g.traffic.tooLittleToRefuse {
+	if g.wanted < len(levels)-1 || g.traffic.tooLittleToRefuse {
 		g.exhausted = 0
 	}
 }

@@ -201,7 +201,6 @@ func TestSlowMasterShowsAmongQuickOnes(t *testing.T) {
 	})
 }
 
-// Lag that returns more than once a second is no spike, but a load.
 func TestNodeRecoversFromRepeatedSpikes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, spike := range []struct{ lag, length time.Duration }{
@@ -216,6 +215,9 @@ func TestNodeRecoversFromRepeatedSpikes(t *testing.T) {
 					}
 					if n.run(6*time.Second, 0, ms); n.Level().Presence > 0 || n.Level().Batch > 0 {
 						t.Errorf("after %d spikes of %v, %v apart, the node still slows its users: %+v", spikes, spike, pause, n.Level())
+					}
+					if n.run(4*time.Second, 0, ms); n.Level().Busy() {
+						t.Errorf("after %d spikes of %v, %v apart, the node does not recover: %+v", spikes, spike, pause, n.Level())
 					}
 				}
 			}

@@ -5,14 +5,14 @@ import "time"
 // ladder moves a node between the levels. A level that works removes the lag that called for it, so the lag cannot tell
 // whether the level is still needed. The ladder steps down to find out. If it keeps having to come back at once, it holds
 // the level, for longer each time. Spikes, as from bursts of joins, differ from such a load: they come at any level. So a
-// hold ends when the lag returns in spite of it. It also ends when the traffic falls.
+// spike ends a hold, and so does a fall of the traffic. See also [highestHeld].
 type ladder struct {
-	level  int
-	wanted int           // the level that the last sample called for
-	now    time.Duration // the sum of the elapsed times
-	rising time.Duration // how long the lag has called for a higher level
-	rungs  [len(levels)]rung
-	stay   stay
+	level     int
+	now       time.Duration // the sum of the elapsed times
+	changedAt time.Duration
+	calmest   int           // the lowest level that the lag has called for since then
+	rising    time.Duration // how long the lag has called for a higher level
+	rungs     [len(levels)]rung
 }
 
 // rung is what the ladder has learnt about one level.
@@ -20,20 +20,12 @@ type rung struct {
 	onTrialTill time.Duration // coming back before then shows that the step down was wrong
 	wrongSteps  int           // in a row
 	heldTill    time.Duration
-}
-
-// stay is the time since the level last changed.
-type stay struct {
-	began   time.Duration
-	calmest int     // the lowest level that the lag has called for
-	rates   float64 // the sum of the rates of messages
-	windows int     // their number
+	rates       float64 // the sum of the rates of messages at this level
+	windows     int     // their number
 }
 
 const (
 	trial = 1500 * ms
-	// spike is the least rise of the lag, in levels, that is more than the ripple of a steady load.
-	spike = 2
 	// obeyedAfter is when pages have taken up a new pace.
 	obeyedAfter = time.Second
 )
@@ -44,8 +36,8 @@ var holds = [...]time.Duration{0, 0, 4 * time.Second, 8 * time.Second, 32 * time
 
 func (l *ladder) move(wanted int, elapsed time.Duration) {
 	l.now += elapsed
-	l.wanted, l.stay.calmest = wanted, min(l.stay.calmest, wanted)
-	if l.stay.calmest < l.level && wanted >= max(l.level, l.stay.calmest+spike) {
+	l.calmest = min(l.calmest, wanted)
+	if l.isSpike(wanted) {
 		clear(l.rungs[:l.level+1])
 	}
 	l.rising += elapsed
@@ -61,9 +53,15 @@ func (l *ladder) move(wanted int, elapsed time.Duration) {
 	}
 }
 
+// isSpike reports whether the lag is back although the level had removed it. A smaller rise is the ripple of a steady load.
+func (l *ladder) isSpike(wanted int) bool {
+	const leastRise = 2 // levels
+	return l.calmest < l.level && wanted >= max(l.level, l.calmest+leastRise)
+}
+
 func (l *ladder) stepUp() {
 	l.level++
-	l.stay = stay{began: l.now, calmest: l.level}
+	l.changedAt, l.calmest = l.now, l.level
 	if r := &l.rungs[l.level]; l.now < r.onTrialTill && l.level <= highestHeld {
 		r.wrongSteps = min(r.wrongSteps+1, len(holds)-1)
 		r.heldTill = l.now + holds[r.wrongSteps]
@@ -72,7 +70,7 @@ func (l *ladder) stepUp() {
 	}
 }
 
-// stepDown tries the level below a held one before any other.
+// stepDown stays one level below a held one for the trial, and forgets what it knew of the lower ones.
 func (l *ladder) stepDown() {
 	left := &l.rungs[l.level]
 	left.onTrialTill = l.now + trial
@@ -81,17 +79,17 @@ func (l *ladder) stepDown() {
 		l.rungs[l.level-1].heldTill = left.onTrialTill
 	}
 	l.level--
-	l.stay = stay{began: l.now, calmest: l.level}
+	l.changedAt, l.calmest = l.now, l.level
 }
 
 // noteRate ends a hold if the messages have fallen to half of what they were at its level.
 func (l *ladder) noteRate(rate float64) {
-	switch s := &l.stay; {
-	case l.now < s.began+obeyedAfter:
-	case 2*rate*float64(s.windows) < s.rates:
+	switch r := &l.rungs[l.level]; {
+	case l.now < l.changedAt+obeyedAfter:
+	case 2*rate*float64(r.windows) < r.rates:
 		clear(l.rungs[:])
 	default:
-		s.rates += rate
-		s.windows++
+		r.rates += rate
+		r.windows++
 	}
 }

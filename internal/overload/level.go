@@ -49,10 +49,10 @@ const highestHeld = 5
 
 const ms = time.Millisecond
 
-// levelFor returns the index of the level for a lag. A node leaves its current level only well below that level's lag.
-func levelFor(lag time.Duration, current int) int {
+// levelFor returns the index of the level for a lag. A level that the lag has reached is left only well below its lag.
+func levelFor(lag time.Duration, reached int) int {
 	for n := len(levels) - 1; n > 0; n-- {
-		if from := levels[n].from; lag >= from || n <= current && lag >= from*2/3 {
+		if from := levels[n].from; lag >= from || n <= reached && lag >= from*2/3 {
 			return n
 		}
 	}

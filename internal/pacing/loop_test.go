@@ -65,18 +65,36 @@ func TestEverySteadyLoadSettles(t *testing.T) {
 }
 
 func TestLevelIsLeftSoonAfterMostPagesRest(t *testing.T) {
-	inWorld(t, 10, 4, 2500*µs, 0, func(w *world) {
-		time.Sleep(20 * time.Second)
-		w.locked(func() {
-			for _, p := range w.pages[4:] {
-				p.rests = true
+	for after := 12 * time.Second; after < 24*time.Second; after += time.Second { // around the start of the longest hold
+		inWorld(t, 10, 4, 2500*µs, 0, func(w *world) {
+			time.Sleep(after)
+			w.locked(func() {
+				for _, p := range w.pages[4:] {
+					p.rests = true
+				}
+			})
+			time.Sleep(6 * time.Second)
+			if s := w.watch(5 * time.Second); s.slowest < smooth || s.overloaded > 0 {
+				t.Errorf("after a load of %v: %+v", after, s)
 			}
 		})
-		time.Sleep(6 * time.Second)
-		if s := w.watch(5 * time.Second); s.slowest < smooth || s.overloaded > 0 {
-			t.Errorf("%+v", s)
-		}
-	})
+	}
+}
+
+// A node with full boards stalls whenever it loads or saves some, or collects their garbage.
+func TestStallsSlowCursorsOnlyWhileTheyRecur(t *testing.T) {
+	for _, apart := range []time.Duration{1500 * ms, 2 * time.Second, 3 * time.Second, 4 * time.Second} {
+		inWorld(t, 4, 4, 600*µs, 0, func(w *world) {
+			for range 10 {
+				time.Sleep(apart)
+				w.locked(func() { w.busyTill = time.Now().Add(300 * ms) })
+			}
+			time.Sleep(7 * time.Second)
+			if s := w.watch(5 * time.Second); s.slowest < smooth || s.overloaded > 0 {
+				t.Errorf("after stalls %v apart: %+v", apart, s)
+			}
+		})
+	}
 }
 
 func TestPausesOfRedisAreNoOverload(t *testing.T) {
