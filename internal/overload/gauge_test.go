@@ -3,6 +3,7 @@ package overload
 import (
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -201,11 +202,13 @@ func TestSlowMasterShowsAmongQuickOnes(t *testing.T) {
 	})
 }
 
+var kindsOfSpikes = []struct{ lag, length time.Duration }{
+	{5 * ms, 400 * ms}, {5 * ms, time.Second}, {20 * ms, 200 * ms}, {20 * ms, 400 * ms}, {200 * ms, 400 * ms}, {200 * ms, time.Second},
+}
+
 func TestNodeRecoversFromRepeatedSpikes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, spike := range []struct{ lag, length time.Duration }{
-			{5 * ms, 400 * ms}, {5 * ms, time.Second}, {20 * ms, 200 * ms}, {20 * ms, 400 * ms}, {200 * ms, 400 * ms}, {200 * ms, time.Second},
-		} {
+		for _, spike := range kindsOfSpikes {
 			for pause := time.Second; pause <= 5*time.Second; pause += 250 * ms {
 				for _, spikes := range []int{3, 4, 14} {
 					var n node
@@ -221,6 +224,31 @@ func TestNodeRecoversFromRepeatedSpikes(t *testing.T) {
 					}
 				}
 			}
+		}
+	})
+}
+
+// By chance, uneven spikes can pass for a load, whose level is then held.
+func TestNodeMostlyRecoversAsSoonFromUnevenSpikes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const nodes = 200
+		random, slow := rand.New(rand.NewPCG(0, 0)), 0
+		for range nodes {
+			var n node
+			for range 3 + random.IntN(12) {
+				spike := kindsOfSpikes[random.IntN(len(kindsOfSpikes))]
+				n.run(250*ms+time.Duration(random.IntN(4000))*ms, 0, ms)
+				n.run(spike.length, spike.lag, ms)
+			}
+			if n.run(6*time.Second, 0, ms); n.Level().Presence > 0 || n.Level().Batch > 0 {
+				slow++
+			}
+			if n.run(34*time.Second, 0, ms); n.Level().Presence > 0 || n.Level().Batch > 0 {
+				t.Errorf("the longest hold is over, and the node still slows its users: %+v", n.Level())
+			}
+		}
+		if slow > nodes/20 {
+			t.Errorf("six seconds after the last spike, %d of %d nodes still slow their users", slow, nodes)
 		}
 	})
 }

@@ -31,7 +31,7 @@ const (
 )
 
 // holds has the length of a hold for each number of wrong steps. One may be chance. The shortest hold is well over a trial,
-// so spikes that are frequent enough to spoil the trials also end the holds.
+// so spikes that spoil the trials mostly end the holds too. If they happen to miss the holds, they pass for a load.
 var holds = [...]time.Duration{0, 0, 4 * time.Second, 8 * time.Second, 32 * time.Second}
 
 func (l *ladder) move(wanted int, elapsed time.Duration) {
@@ -60,8 +60,7 @@ func (l *ladder) isSpike(wanted int) bool {
 }
 
 func (l *ladder) stepUp() {
-	l.level++
-	l.changedAt, l.calmest = l.now, l.level
+	l.enter(l.level + 1)
 	if r := &l.rungs[l.level]; l.now < r.onTrialTill && l.level <= highestHeld {
 		r.wrongSteps = min(r.wrongSteps+1, len(holds)-1)
 		r.heldTill = l.now + holds[r.wrongSteps]
@@ -78,9 +77,10 @@ func (l *ladder) stepDown() {
 		clear(l.rungs[:l.level])
 		l.rungs[l.level-1].heldTill = left.onTrialTill
 	}
-	l.level--
-	l.changedAt, l.calmest = l.now, l.level
+	l.enter(l.level - 1)
 }
+
+func (l *ladder) enter(level int) { l.level, l.calmest, l.changedAt = level, level, l.now }
 
 // noteRate ends a hold if the messages have fallen to half of what they were at its level.
 func (l *ladder) noteRate(rate float64) {

@@ -24,9 +24,11 @@ type report struct {
 }
 
 const (
-	// reportAfter is how long an overload lasts before it is reported, and how long it is reported afterwards.
+	// reportAfter is how long an overload lasts before it is reported.
 	reportAfter = time.Second
-	warnEvery   = time.Minute
+	// overAfter is how long a lasting overload is reported afterwards. It covers the ladder's trials of a lower level.
+	overAfter = 2 * trial
+	warnEvery = time.Minute
 	// farAway is the round trip from which Redis's distance is worth a warning.
 	farAway = 20 * ms
 )
@@ -84,7 +86,7 @@ func (r *report) update(overloaded bool, cause Cause, elapsed time.Duration) (wa
 		return false, r.behind == 0 && r.end()
 	}
 	cause = r.weigh(cause, elapsed)
-	r.behind = min(r.behind+elapsed, reportAfter)
+	r.behind = min(r.behind+elapsed, overAfter)
 	if r.behind < reportAfter {
 		return false, false
 	}

@@ -97,6 +97,18 @@ func TestStallsSlowCursorsOnlyWhileTheyRecur(t *testing.T) {
 	}
 }
 
+func TestStallsOfAnOverloadedNodeRefuseNobodyAndKeepTheLogTrue(t *testing.T) {
+	inWorld(t, 10, 4, 2500*µs, 0, func(w *world) {
+		time.Sleep(30 * time.Second)
+		for _, apart := range []time.Duration{6 * time.Second, 2 * time.Second, 9 * time.Second, 3 * time.Second, 6 * time.Second} {
+			w.locked(func() { w.busyTill = time.Now().Add(300 * ms) })
+			if s := w.watch(apart); s.refused || s.slowest < 2 || w.logged("short of CPU") <= w.logged("is over") {
+				t.Errorf("in the %v after a stall: %+v\n%s", apart, s, &w.log)
+			}
+		}
+	})
+}
+
 func TestPausesOfRedisAreNoOverload(t *testing.T) {
 	for _, pause := range []time.Duration{300 * ms, 2 * time.Second} {
 		inWorld(t, 4, 4, 0, ms, func(w *world) {
