@@ -35,7 +35,7 @@ const (
 var levels = [...]Level{
 	{BatchPresence: 8 * ms},
 	{from: 100 * time.Microsecond, BatchPresence: 16 * ms, GatherPresence: ms},
-	{from: ms, after: 250 * ms, Batch: 16 * ms, BatchPresence: 32 * ms, Gather: ms, GatherPresence: ms},
+	{from: 2 * ms, after: 250 * ms, Batch: 16 * ms, BatchPresence: 32 * ms, Gather: ms, GatherPresence: ms},
 	{from: 3 * ms, after: 100 * ms, Batch: 24 * ms, BatchPresence: 24 * ms, Gather: ms, GatherPresence: 64 * ms, Presence: 85 * ms},
 	{from: 12 * ms, Batch: 24 * ms, BatchPresence: 24 * ms, Gather: ms, GatherPresence: 100 * ms, Presence: 225 * ms, Overloaded: true},
 	{from: 18 * ms, after: 600 * ms, Batch: 24 * ms, BatchPresence: 24 * ms, Gather: ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},

@@ -10,7 +10,7 @@ func TestSaturationFollowsTheNodesOwnLag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n node
 		last := -1.0
-		for _, lag := range []time.Duration{0, ms / 2, 3 * ms / 2, 5 * ms, 20 * ms, 100 * ms} {
+		for _, lag := range []time.Duration{0, ms / 2, 5 * ms / 2, 5 * ms, 20 * ms, 100 * ms} {
 			n.run(10*time.Second, lag, ms)
 			if n.Saturation() <= last {
 				t.Errorf("with a lag of %v, the saturation is %v after %v", lag, n.Saturation(), last)
