@@ -112,7 +112,7 @@ func (g *Gauge) Sample(w Wait, elapsed time.Duration) {
 	if g.traffic.tooLittleToBatch && !levels[g.wanted].Overloaded {
 		g.wanted = 0
 	}
-	g.ladder.move(g.wanted, elapsed)
+	g.ladder.move(g.wanted, lag, elapsed)
 	g.level.Store(int32(g.ladder.level))
 	g.exhausted += elapsed
 	if g.wanted < len(levels)-1 || g.traffic.tooLittleToRefuse {

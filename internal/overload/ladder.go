@@ -1,6 +1,9 @@
 package overload
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // ladder moves a node between the levels. A level that works removes the lag that called for it, so the lag cannot tell
 // whether the level is still needed. The ladder steps down to find out. If it keeps having to come back at once, it holds
@@ -10,7 +13,7 @@ type ladder struct {
 	level     int
 	now       time.Duration // the sum of the elapsed times
 	changedAt time.Duration
-	calmest   int           // the lowest level that the lag has called for since then
+	calmest   time.Duration // the least lag since then that called for a lower level
 	rising    time.Duration // how long the lag has called for a higher level
 	rungs     [len(levels)]rung
 }
@@ -28,16 +31,19 @@ const (
 	trial = 1500 * ms
 	// obeyedAfter is when pages have taken up a new pace.
 	obeyedAfter = time.Second
+	// spikeFactor is by how much a lag that the level had removed must rise to be a spike. Less is the ripple of a steady load.
+	spikeFactor = 6
 )
 
 // holds has the length of a hold for each number of wrong steps. One may be chance. The shortest hold is well over a trial,
 // so spikes that spoil the trials mostly end the holds too. If they happen to miss the holds, they pass for a load.
 var holds = [...]time.Duration{0, 0, 4 * time.Second, 8 * time.Second, 32 * time.Second}
 
-func (l *ladder) move(wanted int, elapsed time.Duration) {
+func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	l.now += elapsed
-	l.calmest = min(l.calmest, wanted)
-	if l.isSpike(wanted) {
+	if wanted < l.level {
+		l.calmest = min(l.calmest, lag)
+	} else if lag/spikeFactor > l.calmest {
 		clear(l.rungs[:l.level+1])
 	}
 	l.rising += elapsed
@@ -51,12 +57,6 @@ func (l *ladder) move(wanted int, elapsed time.Duration) {
 	for l.level > wanted && l.now >= l.rungs[l.level].heldTill {
 		l.stepDown()
 	}
-}
-
-// isSpike reports whether the lag is back although the level had removed it. A smaller rise is the ripple of a steady load.
-func (l *ladder) isSpike(wanted int) bool {
-	const leastRise = 2 // levels
-	return l.calmest < l.level && wanted >= max(l.level, l.calmest+leastRise)
 }
 
 func (l *ladder) stepUp() {
@@ -80,7 +80,7 @@ func (l *ladder) stepDown() {
 	l.enter(l.level - 1)
 }
 
-func (l *ladder) enter(level int) { l.level, l.calmest, l.changedAt = level, level, l.now }
+func (l *ladder) enter(level int) { l.level, l.calmest, l.changedAt = level, math.MaxInt64, l.now }
 
 // noteRate ends a hold if the messages have fallen to half of what they were at its level.
 func (l *ladder) noteRate(rate float64) {

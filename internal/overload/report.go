@@ -60,6 +60,7 @@ func (g *Gauge) review(elapsed time.Duration, log *slog.Logger) {
 		log.Warn(distantWarning, "lag", distance.Round(time.Millisecond))
 	}
 	if warn {
+		lag = max(lag, level.from) // the level may have removed the lag that called for it
 		log.Warn(warnings[cause], "reason", cause, "lag", lag.Round(time.Millisecond), "refusing_sockets", g.Refuses())
 	}
 	if ended {

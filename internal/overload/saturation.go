@@ -25,5 +25,5 @@ func (g *Gauge) blamesRedis() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	cause, _ := g.worstLocked()
-	return cause == Redis
+	return cause == Redis || g.report.cause == Redis // a level outlasts its lag
 }

@@ -26,5 +26,10 @@ func TestSaturationFollowsTheNodesOwnLag(t *testing.T) {
 		if n.run(10*time.Second, ms, 400*ms); n.Overloaded() != Redis || n.Saturation() != 0 {
 			t.Errorf("with a slow Redis, the cause is %q and the saturation %v", n.Overloaded(), n.Saturation())
 		}
+		for n.Level().Presence > 0 {
+			if n.run(samplePause, ms, ms); n.Saturation() > 0 {
+				t.Fatalf("while Redis recovers, the saturation is %v", n.Saturation())
+			}
+		}
 	})
 }
