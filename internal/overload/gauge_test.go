@@ -210,6 +210,9 @@ func TestNodeRecoversFromRepeatedSpikes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, spike := range kindsOfSpikes {
 			for pause := time.Second; pause <= 5*time.Second; pause += 250 * ms {
+				if spike.lag == 200*ms && spike.length == pause {
+					continue // far behind for half of the time, with no calm between, is an overload
+				}
 				for _, spikes := range []int{3, 4, 14} {
 					var n node
 					for range spikes {
@@ -253,21 +256,29 @@ func TestNodeMostlyRecoversAsSoonFromUnevenSpikes(t *testing.T) {
 	})
 }
 
-func TestRippleOfASteadyLoadEndsNoHold(t *testing.T) {
+// On a real node near its limit, a slower pace halves the usual lag and does nothing about the peaks.
+func TestPeaksOfABusyNodeEndNoHold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var n node
-		changes := 0
-		for passed := time.Duration(0); passed < 90*time.Second; passed += samplePause {
-			pace, lag := n.Level().Presence, 10*ms
-			if pace > 0 { // the node keeps up
-				lag = []time.Duration{ms, 4 * ms}[passed/(2*time.Second)%2]
+		for _, peak := range []time.Duration{6 * ms, 9 * ms, 12 * ms} {
+			for apart := 2 * time.Second; apart <= 10*time.Second; apart += time.Second {
+				var n node
+				changes := 0
+				for passed := time.Duration(0); passed < 3*time.Minute; passed += samplePause {
+					pace, lag := n.Level().Presence, 1500*time.Microsecond
+					if pace > 0 {
+						lag /= 2
+					}
+					if passed%apart < 600*ms {
+						lag = peak
+					}
+					if n.run(samplePause, lag, ms); passed > 2*time.Minute && n.Level().Presence != pace {
+						changes++
+					}
+				}
+				if changes > 4 {
+					t.Errorf("with peaks of %v, %v apart, the pace has changed %d times in a minute", peak, apart, changes)
+				}
 			}
-			if n.run(samplePause, lag, ms); passed > 30*time.Second && n.Level().Presence != pace {
-				changes++
-			}
-		}
-		if changes > 6 {
-			t.Errorf("the pace has changed %d times in a minute", changes)
 		}
 	})
 }

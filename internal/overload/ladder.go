@@ -1,38 +1,32 @@
 package overload
 
-import (
-	"math"
-	"time"
-)
+import "time"
 
 // ladder moves a node between the levels. A level that works removes the lag that called for it, so the lag cannot tell
-// whether the level is still needed. The ladder steps down to find out. If it keeps having to come back at once, it holds
-// the level, for longer each time. Spikes, as from bursts of joins, differ from such a load: they come at any level. So a
-// spike ends a hold, and so does a fall of the traffic. See also [highestHeld].
+// whether the level is still needed. The ladder steps down to find out. If it keeps having to come back before the node has
+// been at ease, it holds the level, for longer each time. Spikes, as from bursts of joins, differ from such a load: they come
+// out of a calm, and at any level. So a spike ends a hold, and so does a fall of the traffic. See also [highestHeld].
 type ladder struct {
-	level     int
-	now       time.Duration // the sum of the elapsed times
-	changedAt time.Duration
-	calmest   time.Duration // the least lag since then that called for a lower level
-	rising    time.Duration // how long the lag has called for a higher level
-	rungs     [len(levels)]rung
+	level    int
+	stayed   time.Duration // at this level
+	calmTill time.Duration // a lag that calls for this level before it has stayed so long is a spike
+	rising   time.Duration // how long the lag has called for a higher level; negative while a held level gets time to work
+	rungs    [len(levels)]rung
 }
 
 // rung is what the ladder has learnt about one level.
 type rung struct {
-	onTrialTill time.Duration // coming back before then shows that the step down was wrong
-	wrongSteps  int           // in a row
-	heldTill    time.Duration
-	rates       float64 // the sum of the rates of messages at this level
-	windows     int     // their number
+	trialLeft  time.Duration // coming back while any is left shows that the step down was wrong
+	wrongSteps int           // in a row
+	holdLeft   time.Duration
+	rates      float64 // the sum of the rates of messages at this level
+	windows    int     // their number
 }
 
 const (
 	trial = 1500 * ms
 	// obeyedAfter is when pages have taken up a new pace.
 	obeyedAfter = time.Second
-	// spikeFactor is by how much a lag that the level had removed must rise to be a spike. Less is the ripple of a steady load.
-	spikeFactor = 6
 )
 
 // holds has the length of a hold for each number of wrong steps. One may be chance. The shortest hold is well over a trial,
@@ -40,52 +34,62 @@ const (
 var holds = [...]time.Duration{0, 0, 4 * time.Second, 8 * time.Second, 32 * time.Second}
 
 func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
-	l.now += elapsed
-	if wanted < l.level {
-		l.calmest = min(l.calmest, lag)
-	} else if lag/spikeFactor > l.calmest {
+	l.stayed += elapsed
+	if lag < levels[l.level].from/10 { // a busy node has peaks too, but no such calm before them
+		l.calmTill = l.stayed + 2*memory
+	} else if wanted >= l.level && l.stayed < l.calmTill {
 		clear(l.rungs[:l.level+1])
+	}
+	for n := range l.rungs {
+		l.rungs[n].holdLeft -= elapsed
+		// A node that barely keeps up takes long to fall behind again, and its pages would be told a new pace each time.
+		if atEase := lag < levels[n].from/3; atEase || levels[n].Presence == 0 {
+			l.rungs[n].trialLeft -= elapsed
+		}
 	}
 	l.rising += elapsed
 	if wanted <= l.level {
-		l.rising = 0
+		l.rising = min(l.rising, 0)
 	}
 	for l.level < wanted && l.rising >= levels[l.level+1].after {
 		l.rising -= levels[l.level+1].after
 		l.stepUp()
 	}
-	for l.level > wanted && l.now >= l.rungs[l.level].heldTill {
+	for l.level > wanted && l.rungs[l.level].holdLeft <= 0 {
 		l.stepDown()
 	}
 }
 
 func (l *ladder) stepUp() {
 	l.enter(l.level + 1)
-	if r := &l.rungs[l.level]; l.now < r.onTrialTill && l.level <= highestHeld {
-		r.wrongSteps = min(r.wrongSteps+1, len(holds)-1)
-		r.heldTill = l.now + holds[r.wrongSteps]
-	} else {
+	r := &l.rungs[l.level]
+	if r.trialLeft <= 0 || l.level > highestHeld {
 		*r = rung{}
+		return
+	}
+	r.wrongSteps = min(r.wrongSteps+1, len(holds)-1)
+	if r.holdLeft = holds[r.wrongSteps]; r.holdLeft > 0 && levels[l.level].Presence > 0 {
+		l.rising = -trial // the backlog of the trial is no reason to go higher
 	}
 }
 
 // stepDown stays one level below a held one for the trial, and forgets what it knew of the lower ones.
 func (l *ladder) stepDown() {
 	left := &l.rungs[l.level]
-	left.onTrialTill = l.now + trial
+	left.trialLeft = trial
 	if holds[left.wrongSteps] > 0 {
 		clear(l.rungs[:l.level])
-		l.rungs[l.level-1].heldTill = left.onTrialTill
+		l.rungs[l.level-1].holdLeft = trial
 	}
 	l.enter(l.level - 1)
 }
 
-func (l *ladder) enter(level int) { l.level, l.calmest, l.changedAt = level, math.MaxInt64, l.now }
+func (l *ladder) enter(level int) { l.level, l.stayed, l.calmTill = level, 0, 0 }
 
 // noteRate ends a hold if the messages have fallen to half of what they were at its level.
 func (l *ladder) noteRate(rate float64) {
 	switch r := &l.rungs[l.level]; {
-	case l.now < l.changedAt+obeyedAfter:
+	case l.stayed < obeyedAfter:
 	case 2*rate*float64(r.windows) < r.rates:
 		clear(l.rungs[:])
 	default:

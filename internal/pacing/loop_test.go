@@ -1,6 +1,8 @@
 package pacing
 
 import (
+	"math"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,21 +24,50 @@ func inWorld(t *testing.T, rooms, size int, cost, distance time.Duration, test f
 	})
 }
 
+// The loads go from two thirds of what the node can do unpaced to eight times that.
 func TestEverySteadyLoadSettles(t *testing.T) {
+	const rooms, size, minutes = 10, 4, 3
+	paces := []time.Duration{0, 85 * ms, 225 * ms, overload.SlowestPresence}
+	for cost := 500 * µs; cost < 6500*µs; cost = (cost * 115 / 100).Round(µs) {
+		busy := func(pace time.Duration) float64 { return float64(rooms*size*cost) / float64(max(pace, quickest+ms)) }
+		enough := slices.IndexFunc(paces, func(pace time.Duration) bool { return busy(pace) < 1 })
+		// Twice a minute, the node tries the next lower level. If a pace is only just enough, the node may take that or
+		// the next, tries to leave both, and needs a few more tries to learn that it cannot.
+		right, mostChanges, leastSteadiness := paces[enough:enough+1], 6*minutes, 0.9
+		if busy(paces[enough]) > 0.7 {
+			right, mostChanges, leastSteadiness = paces[enough:min(enough+2, len(paces))], 12*minutes, 0
+		}
+		t.Run(cost.String(), func(t *testing.T) {
+			t.Parallel()
+			inWorld(t, rooms, size, cost, 0, func(w *world) {
+				time.Sleep(time.Minute)
+				s := w.watch(minutes * time.Minute)
+				if !slices.Contains(right, s.usual) || s.steadiness < leastSteadiness || s.changes > mostChanges || s.refused {
+					t.Errorf("the level does not settle at one of %v: %+v", right, s)
+				}
+				if s.slowest < 0.9*s.quickest {
+					t.Errorf("the cursors move %.1f to %.1f times a second", s.slowest, s.quickest)
+				}
+				if math.Abs(s.overloaded-s.noticeable) > 0.15 || s.unwarned || s.noticeable == 0 && w.warns() || w.logged("Redis") > 0 {
+					t.Errorf("the metric or the log disagrees with the level: %+v\n%s", s, &w.log)
+				}
+			})
+		})
+	}
+}
+
+func TestCrowdsAndDistanceDoNotRaiseTheLevel(t *testing.T) {
 	for _, c := range []struct {
 		name           string
 		rooms, size    int
 		cost, distance time.Duration
 		pace           time.Duration // of the level at which the node keeps up
-		overloaded     bool
 	}{
 		{name: "a quiet node", rooms: 4, size: 4, cost: 50 * µs},
 		{name: "a crowd on a quiet node", rooms: 1, size: 60, cost: µs},
 		{name: "two pages, and Redis in another region", rooms: 1, size: 2, distance: 40 * ms},
 		{name: "Redis on another continent", rooms: 4, size: 4, distance: 180 * ms},
-		{name: "a little too much", rooms: 10, size: 4, cost: 900 * µs, pace: 85 * ms},
 		{name: "a little too much, and a distant Redis", rooms: 10, size: 4, cost: 900 * µs, distance: 80 * ms, pace: 85 * ms},
-		{name: "three times too much", rooms: 10, size: 4, cost: 2500 * µs, pace: 225 * ms, overloaded: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inWorld(t, c.rooms, c.size, c.cost, c.distance, func(w *world) {
@@ -46,18 +77,14 @@ func TestEverySteadyLoadSettles(t *testing.T) {
 				}
 				time.Sleep(long)
 				s := w.watch(2 * long)
-				// Twice a minute, the node tries the next lower level.
 				if s.usual != c.pace || s.steadiness < 0.9 || s.changes > 6 || s.refused {
 					t.Errorf("the level does not settle at %v: %+v", c.pace, s)
 				}
 				if s.slowest < 0.9*s.quickest || c.pace == 0 && c.size < 40 && s.slowest < smooth {
 					t.Errorf("the cursors move %.1f to %.1f times a second", s.slowest, s.quickest)
 				}
-				if warned := w.logged("short of CPU") > w.logged("is over"); c.overloaded && (!warned || s.overloaded < 0.95) || !c.overloaded && s.overloaded > 0 {
+				if s.overloaded > 0 || w.logged("answers slowly") > 0 || w.logged("far away") != min(int(c.distance), 1) {
 					t.Errorf("the metric says overloaded for %.2f of the time, and the log:\n%s", s.overloaded, &w.log)
-				}
-				if w.logged("answers slowly") > 0 || w.logged("far away") != min(int(c.distance), 1) {
-					t.Errorf("the log is wrong about Redis:\n%s", &w.log)
 				}
 			})
 		})
@@ -102,7 +129,7 @@ func TestStallsOfAnOverloadedNodeRefuseNobodyAndKeepTheLogTrue(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		for _, apart := range []time.Duration{6 * time.Second, 2 * time.Second, 9 * time.Second, 3 * time.Second, 6 * time.Second} {
 			w.locked(func() { w.busyTill = time.Now().Add(300 * ms) })
-			if s := w.watch(apart); s.refused || s.slowest < 2 || w.logged("short of CPU") <= w.logged("is over") {
+			if s := w.watch(apart); s.refused || s.slowest < 2 || !w.warns() {
 				t.Errorf("in the %v after a stall: %+v\n%s", apart, s, &w.log)
 			}
 		}

@@ -2,6 +2,7 @@ package pacing
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -42,8 +43,9 @@ type Pacer struct {
 	order    sync.Mutex
 	held     *held
 	passedAt time.Time
+	interval time.Duration // between two moves, as of the last message
 	told     pace
-	toldAt   time.Time
+	lookedAt time.Time // for a new pace to tell
 
 	mu      sync.Mutex
 	timer   *time.Timer // passes the held moves on if no message follows
@@ -82,11 +84,11 @@ func (p *Pacer) Receive(s Session, text []byte) {
 	p.Load.Count(1)
 	p.order.Lock()
 	defer p.order.Unlock()
-	interval := p.interval(s)
-	wait := interval - time.Since(p.passedAt)
+	p.setInterval(p.intervalFor(s))
+	wait := p.interval - time.Since(p.passedAt)
 	if (wait > 0 || p.held != nil) && p.hold(text) {
 		if wait <= 0 || p.held.isFull() || len(p.held.ids) == mostMerged {
-			p.beginInterval(interval)
+			p.beginInterval()
 			p.release(s)
 		} else if len(p.held.ids) == 1 {
 			p.releaseAfter(s, wait+grace)
@@ -94,7 +96,7 @@ func (p *Pacer) Receive(s Session, text []byte) {
 		return
 	}
 	if wait <= 0 || p.held != nil {
-		p.beginInterval(interval)
+		p.beginInterval()
 	}
 	p.release(s)
 	s.Receive(text)
@@ -108,8 +110,8 @@ func (p *Pacer) pace(s Session) pace {
 	return paceFor(p.Load.Level(), cursors)
 }
 
-// interval returns the time between two of the session's moves.
-func (p *Pacer) interval(s Session) time.Duration {
+// intervalFor returns the time between two of the session's moves.
+func (p *Pacer) intervalFor(s Session) time.Duration {
 	// A message waits for the round trip in flight, and then for its own.
 	if far, ok := s.(remote); ok && far.Unanswered() > slowAnswer && far.Unanswered() > slowAnswer+2*p.Load.Distance() {
 		return overload.SlowestPresence
@@ -117,10 +119,19 @@ func (p *Pacer) interval(s Session) time.Duration {
 	return p.pace(s).presence
 }
 
+// setInterval begins a longer interval at a random point. Otherwise all sessions would slow down in step, and their moves
+// would come in bursts that look like more load.
+func (p *Pacer) setInterval(d time.Duration) {
+	if d > p.interval {
+		p.passedAt = p.passedAt.Add(-rand.N(d - p.interval))
+	}
+	p.interval = d
+}
+
 // beginInterval counts from when the last interval ended, unless that is long ago. So a page that sends more often gets
 // the same rate as one that keeps the pace, and the latter is not held up when its line jitters.
-func (p *Pacer) beginInterval(last time.Duration) {
-	late := min(max(0, time.Since(p.passedAt)-last), grace)
+func (p *Pacer) beginInterval() {
+	late := min(max(0, time.Since(p.passedAt)-p.interval), grace)
 	p.passedAt = time.Now().Add(-late)
 }
 
@@ -187,13 +198,17 @@ func (p *Pacer) Stop() {
 	p.stopTimerLocked()
 }
 
-// TellPace tells the browser module how often to send, if that has changed. Only a page that sends needs to know.
+// TellPace tells the browser module how often to send, if that has changed. Only a page that sends needs to know. Each
+// session looks at its own times, so that pages do not fall in step.
 func (p *Pacer) TellPace(s Session) {
-	now := p.pace(s)
 	p.order.Lock()
 	defer p.order.Unlock()
-	if now != p.told && time.Since(p.toldAt) >= tellEvery {
-		p.told, p.toldAt = now, time.Now()
+	if time.Since(p.lookedAt) < tellEvery {
+		return
+	}
+	p.lookedAt = time.Now()
+	if now := p.pace(s); now != p.told {
+		p.told = now
 		p.Socket.Send(now.frame().AsSoft())
 	}
 }

@@ -93,6 +93,14 @@ func (w *world) logged(text string) (times int) {
 	return times
 }
 
+// warns reports whether the log's last word on overload is a warning.
+func (w *world) warns() (open bool) {
+	w.locked(func() {
+		open = strings.LastIndex(w.log.String(), "overloaded:") > strings.LastIndex(w.log.String(), "is over")
+	})
+	return open
+}
+
 func (w *world) backlog() (d time.Duration) {
 	w.locked(func() { d = max(0, time.Until(w.busyTill)) })
 	return d
@@ -133,7 +141,7 @@ func (w *world) appendMoves() {
 }
 
 func (p *page) move() {
-	time.Sleep(rand.N(quickest))
+	time.Sleep(rand.N(time.Second))
 	for n := 0; p.ctx.Err() == nil; n++ {
 		var rests bool
 		var pace time.Duration
@@ -190,7 +198,9 @@ type sight struct {
 	usual             time.Duration // the level's time between two moves
 	steadiness        float64       // the share of the time at that pace
 	changes           int           // of that pace
+	noticeable        float64       // the share of the time at a level that counts as overloaded
 	overloaded        float64       // the share of the time in which the metric says so
+	unwarned          bool          // the metric has said so while the log did not
 	refused           bool
 }
 
@@ -213,8 +223,12 @@ func (w *world) watch(d time.Duration) (s sight) {
 		if shares[now] > s.steadiness {
 			s.usual, s.steadiness = now, shares[now]
 		}
+		if w.load.Level().Overloaded {
+			s.noticeable += step.Seconds() / d.Seconds()
+		}
 		if w.load.Overloaded() != "" {
 			s.overloaded += step.Seconds() / d.Seconds()
+			s.unwarned = s.unwarned || !w.warns()
 		}
 		s.refused = s.refused || w.load.Refuses()
 	}
