@@ -202,6 +202,9 @@ func TestSlowMasterShowsAmongQuickOnes(t *testing.T) {
 	})
 }
 
+// lightLag is that of a real node at a third of its limit.
+const lightLag = 150 * time.Microsecond
+
 var kindsOfSpikes = []struct{ lag, length time.Duration }{
 	{5 * ms, 400 * ms}, {5 * ms, time.Second}, {20 * ms, 200 * ms}, {20 * ms, 400 * ms}, {200 * ms, 400 * ms}, {200 * ms, time.Second},
 }
@@ -210,16 +213,17 @@ func TestNodeRecoversFromRepeatedSpikes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, spike := range kindsOfSpikes {
 			for pause := time.Second; pause <= 5*time.Second; pause += 250 * ms {
-				if spike.lag == 200*ms && spike.length == pause {
-					continue // far behind for half of the time, with no calm between, is an overload
+				recovery := 6 * time.Second
+				if spike.lag >= 20*ms && pause == time.Second { // the lag never falls to a calm, so these are one long load
+					recovery += holds[len(holds)-1]
 				}
 				for _, spikes := range []int{3, 4, 14} {
 					var n node
 					for range spikes {
-						n.run(pause, 0, ms)
+						n.run(pause, lightLag, ms)
 						n.run(spike.length, spike.lag, ms)
 					}
-					if n.run(6*time.Second, 0, ms); n.Level().Presence > 0 || n.Level().Batch > 0 {
+					if n.run(recovery, lightLag, ms); n.Level().Presence > 0 || n.Level().Batch > 0 {
 						t.Errorf("after %d spikes of %v, %v apart, the node still slows its users: %+v", spikes, spike, pause, n.Level())
 					}
 					if n.run(4*time.Second, 0, ms); n.Level().Busy() {
@@ -240,7 +244,7 @@ func TestNodeMostlyRecoversAsSoonFromUnevenSpikes(t *testing.T) {
 			var n node
 			for range 3 + random.IntN(12) {
 				spike := kindsOfSpikes[random.IntN(len(kindsOfSpikes))]
-				n.run(250*ms+time.Duration(random.IntN(4000))*ms, 0, ms)
+				n.run(250*ms+time.Duration(random.IntN(4000))*ms, lightLag, ms)
 				n.run(spike.length, spike.lag, ms)
 			}
 			if n.run(6*time.Second, 0, ms); n.Level().Presence > 0 || n.Level().Batch > 0 {
@@ -278,6 +282,23 @@ func TestPeaksOfABusyNodeEndNoHold(t *testing.T) {
 				if changes > 4 {
 					t.Errorf("with peaks of %v, %v apart, the pace has changed %d times in a minute", peak, apart, changes)
 				}
+			}
+		}
+	})
+}
+
+func TestRareSpikesOfABusyNodeHoldNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, usual := range []time.Duration{1100 * time.Microsecond, 5 * ms, 7 * ms} {
+			var n node
+			n.run(20*time.Second, usual, ms)
+			pace := n.Level().Presence
+			for spike := range 8 {
+				n.run(500*ms, 40*ms, ms)
+				if n.run(2*time.Second, usual, ms); n.Level().Presence != pace {
+					t.Errorf("at a lag of %v, after spike %d: %+v", usual, spike, n.Level())
+				}
+				n.run(20*time.Second, usual, ms)
 			}
 		}
 	})

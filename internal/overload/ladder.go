@@ -3,14 +3,14 @@ package overload
 import "time"
 
 // ladder moves a node between the levels. A level that works removes the lag that called for it, so the lag cannot tell
-// whether the level is still needed. The ladder steps down to find out. If it keeps having to come back before the node has
-// been at ease, it holds the level, for longer each time. Spikes, as from bursts of joins, differ from such a load: they come
+// whether the level is still needed. The ladder steps down to find out. If it keeps having to come back within the
+// trial, it holds the level, for longer each time. Spikes, as from bursts of joins, differ from such a load: they come
 // out of a calm, and at any level. So a spike ends a hold, and so does a fall of the traffic. See also [highestHeld].
 type ladder struct {
 	level    int
 	stayed   time.Duration // at this level
 	calmTill time.Duration // a lag that calls for this level before it has stayed so long is a spike
-	rising   time.Duration // how long the lag has called for a higher level; negative while a held level gets time to work
+	rising   time.Duration // how long the lag has called for a higher level
 	rungs    [len(levels)]rung
 }
 
@@ -42,16 +42,13 @@ func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	}
 	for n := range l.rungs {
 		l.rungs[n].holdLeft -= elapsed
-		// A node that barely keeps up takes long to fall behind again, and its pages would be told a new pace each time.
-		if atEase := lag < levels[n].from/3; atEase || levels[n].Presence == 0 {
-			l.rungs[n].trialLeft -= elapsed
-		}
+		l.rungs[n].trialLeft -= elapsed / levels[n].trialFactor(lag)
 	}
 	l.rising += elapsed
 	if wanted <= l.level {
-		l.rising = min(l.rising, 0)
+		l.rising = 0
 	}
-	for l.level < wanted && l.rising >= levels[l.level+1].after {
+	for l.level < wanted && l.rising >= levels[l.level+1].after && !l.worksOffTrial(lag) {
 		l.rising -= levels[l.level+1].after
 		l.stepUp()
 	}
@@ -60,16 +57,27 @@ func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	}
 }
 
+// trialFactor makes the trial of a quicker pace last longer while the node is not at ease. A node that barely keeps up takes
+// long to fall behind again, and its pages would be told a new pace each time.
+func (l *Level) trialFactor(lag time.Duration) time.Duration {
+	if l.Presence > 0 && lag >= l.from/3 {
+		return 10
+	}
+	return 1
+}
+
+// worksOffTrial reports whether the lag can be the backlog of a failed trial, which is no reason to go above a held pace.
+func (l *ladder) worksOffTrial(lag time.Duration) bool {
+	return levels[l.level].Presence > 0 && holds[l.rungs[l.level].wrongSteps] > 0 && l.stayed < trial && lag < 100*ms
+}
+
 func (l *ladder) stepUp() {
 	l.enter(l.level + 1)
-	r := &l.rungs[l.level]
-	if r.trialLeft <= 0 || l.level > highestHeld {
+	if r := &l.rungs[l.level]; r.trialLeft > 0 && l.level <= highestHeld {
+		r.wrongSteps = min(r.wrongSteps+1, len(holds)-1)
+		r.holdLeft = holds[r.wrongSteps]
+	} else {
 		*r = rung{}
-		return
-	}
-	r.wrongSteps = min(r.wrongSteps+1, len(holds)-1)
-	if r.holdLeft = holds[r.wrongSteps]; r.holdLeft > 0 && levels[l.level].Presence > 0 {
-		l.rising = -trial // the backlog of the trial is no reason to go higher
 	}
 }
 

@@ -5,20 +5,11 @@ package overload
 func (g *Gauge) Saturation() float64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	cause, _ := g.worstLocked()
-	switch level := g.Level(); {
-	case cause == Redis || g.report.cause == Redis: // a level outlasts its lag
+	if cause, _ := g.worstLocked(); cause == Redis || g.report.cause == Redis { // a level outlasts its lag
 		return 0
-	case level == &levels[len(levels)-1]:
-		return 1
-	case level.Overloaded:
-		return 0.9
-	case level.Presence > 0:
-		return 0.7
-	case level.Batch > 0:
-		return 0.5
-	case level.Busy():
-		return 0.25
 	}
-	return 0
+	return saturations[g.level.Load()]
 }
+
+// saturations has a value for each level.
+var saturations = [len(levels)]float64{0, 0.25, 0.5, 0.7, 0.9, 0.9, 0.9, 0.9, 1}

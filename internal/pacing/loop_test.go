@@ -91,6 +91,25 @@ func TestCrowdsAndDistanceDoNotRaiseTheLevel(t *testing.T) {
 	}
 }
 
+func TestSurgeJustAfterATrialRefusesNobody(t *testing.T) {
+	for _, surge := range []time.Duration{3 * ms, 4800 * µs} {
+		inWorld(t, 10, 4, 1200*µs, 0, func(w *world) {
+			time.Sleep(time.Minute)
+			for _, onTrial := range []bool{true, false} {
+				for waited := time.Duration(0); (w.load.Level().Presence == 0) != onTrial; waited += 10 * ms {
+					if time.Sleep(10 * ms); waited > time.Minute {
+						t.Fatal("the node tries no quicker pace")
+					}
+				}
+			}
+			w.locked(func() { w.cost = surge })
+			if s := w.watch(10 * time.Second); s.refused {
+				t.Errorf("at %v a move: %+v", surge, s)
+			}
+		})
+	}
+}
+
 func TestLevelIsLeftSoonAfterMostPagesRest(t *testing.T) {
 	for after := 12 * time.Second; after < 24*time.Second; after += time.Second { // around the start of the longest hold
 		inWorld(t, 10, 4, 2500*µs, 0, func(w *world) {
@@ -108,19 +127,29 @@ func TestLevelIsLeftSoonAfterMostPagesRest(t *testing.T) {
 	}
 }
 
-// A node with full boards stalls whenever it loads or saves some, or collects their garbage.
-func TestStallsSlowCursorsOnlyWhileTheyRecur(t *testing.T) {
-	for _, apart := range []time.Duration{1500 * ms, 2 * time.Second, 3 * time.Second, 4 * time.Second} {
+// A node with full boards stalls whenever it loads or saves some, or collects their garbage. By chance, stalls that follow
+// each other closely can pass for a load, whose level is then held.
+func TestStallsMostlySlowCursorsOnlyWhileTheyRecur(t *testing.T) {
+	late := 0
+	for _, apart := range slices.Repeat([]time.Duration{1500 * ms, 2 * time.Second, 3 * time.Second, 4 * time.Second}, 4) {
 		inWorld(t, 4, 4, 600*µs, 0, func(w *world) {
 			for range 10 {
 				time.Sleep(apart)
 				w.locked(func() { w.busyTill = time.Now().Add(300 * ms) })
 			}
-			time.Sleep(7 * time.Second)
+			time.Sleep(8 * time.Second) // the shortest hold, and the metric's delay
+			if s := w.watch(5 * time.Second); s.slowest >= smooth && s.overloaded == 0 {
+				return
+			}
+			late++
+			time.Sleep(25 * time.Second)
 			if s := w.watch(5 * time.Second); s.slowest < smooth || s.overloaded > 0 {
-				t.Errorf("after stalls %v apart: %+v", apart, s)
+				t.Errorf("the longest hold after stalls %v apart: %+v", apart, s)
 			}
 		})
+	}
+	if late > 2 {
+		t.Errorf("%d nodes took more than 8 s to recover", late)
 	}
 }
 
