@@ -3,6 +3,7 @@ package pacing
 import (
 	"math"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,20 +29,28 @@ func inWorld(t *testing.T, rooms, size int, cost, distance time.Duration, test f
 func TestEverySteadyLoadSettles(t *testing.T) {
 	const rooms, size, minutes = 10, 4, 3
 	paces := []time.Duration{0, 85 * ms, 225 * ms, overload.SlowestPresence}
+	var loads, changes atomic.Int64
+	t.Cleanup(func() {
+		if changes.Load() > 4*minutes*loads.Load() && loads.Load() > 1 {
+			t.Errorf("on average, the pace changes more than 4 times a minute: %d times under %d loads", changes.Load(), loads.Load())
+		}
+	})
 	for cost := 500 * µs; cost < 6500*µs; cost = (cost * 115 / 100).Round(µs) {
 		busy := func(pace time.Duration) float64 { return float64(rooms*size*cost) / float64(max(pace, quickest+ms)) }
 		enough := slices.IndexFunc(paces, func(pace time.Duration) bool { return busy(pace) < 1 })
 		// Twice a minute, the node tries the next lower level. If a pace is only just enough, the node may take that or
-		// the next, tries to leave both, and needs a few more tries to learn that it cannot.
+		// the next. It then tries to leave both, and at worst falls behind just after each long trial.
 		right, mostChanges, leastSteadiness := paces[enough:enough+1], 6*minutes, 0.9
 		if busy(paces[enough]) > 0.7 {
-			right, mostChanges, leastSteadiness = paces[enough:min(enough+2, len(paces))], 12*minutes, 0
+			right, mostChanges, leastSteadiness = paces[enough:min(enough+2, len(paces))], 16*minutes, 0
 		}
 		t.Run(cost.String(), func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, rooms, size, cost, 0, func(w *world) {
 				time.Sleep(time.Minute)
 				s := w.watch(minutes * time.Minute)
+				loads.Add(1)
+				changes.Add(int64(s.changes))
 				if !slices.Contains(right, s.usual) || s.steadiness < leastSteadiness || s.changes > mostChanges || s.refused {
 					t.Errorf("the level does not settle at one of %v: %+v", right, s)
 				}

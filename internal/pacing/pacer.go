@@ -119,11 +119,11 @@ func (p *Pacer) intervalFor(s Session) time.Duration {
 	return p.pace(s).presence
 }
 
-// setInterval begins a longer interval at a random point. Otherwise all sessions would slow down in step, and their moves
-// would come in bursts that look like more load.
+// setInterval begins a new pace at a random point of its interval, unless the session has paused. Otherwise all sessions
+// would change in step, and their moves would come in bursts that look like more load.
 func (p *Pacer) setInterval(d time.Duration) {
-	if d > p.interval {
-		p.passedAt = p.passedAt.Add(-rand.N(d - p.interval))
+	if d != p.interval && d > 0 && time.Since(p.passedAt) < max(d, p.interval) {
+		p.passedAt = time.Now().Add(-rand.N(d))
 	}
 	p.interval = d
 }
