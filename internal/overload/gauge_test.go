@@ -303,3 +303,22 @@ func TestRareSpikesOfABusyNodeHoldNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestRippleOfASteadyLoadEndsNoHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var n node
+		changes := 0
+		for passed := time.Duration(0); passed < 90*time.Second; passed += samplePause {
+			pace, lag := n.Level().Presence, 10*ms
+			if pace > 0 { // the node keeps up
+				lag = []time.Duration{ms, 4 * ms}[passed/(2*time.Second)%2]
+			}
+			if n.run(samplePause, lag, ms); passed > 30*time.Second && n.Level().Presence != pace {
+				changes++
+			}
+		}
+		if changes > 6 {
+			t.Errorf("the pace has changed %d times in a minute", changes)
+		}
+	})
+}

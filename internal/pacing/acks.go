@@ -39,17 +39,25 @@ func (o *pendingAcks) before(f protocol.Frame) (acks []protocol.Frame) {
 	if last == nil {
 		return nil
 	}
+	for _, id := range o.take(last) {
+		acks = append(acks, protocol.Ack(id, timestamp).AsSoft())
+	}
+	return acks
+}
+
+// take returns the ids that precede last, if a merged move has that id.
+func (o *pendingAcks) take(last []byte) [][]byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	at := slices.IndexFunc(o.groups, func(ids [][]byte) bool { return bytes.Equal(ids[len(ids)-1], last) })
 	if at < 0 {
 		return nil
 	}
-	ids := slices.Concat(o.groups[:at+1]...)
+	ids := o.groups[0]
+	if at > 0 {
+		ids = slices.Concat(o.groups[:at+1]...)
+	}
 	o.groups = slices.Delete(o.groups, 0, at+1)
 	o.count.Add(-int32(len(ids)))
-	for _, id := range ids[:len(ids)-1] {
-		acks = append(acks, protocol.Ack(id, timestamp).AsSoft())
-	}
-	return acks
+	return ids[:len(ids)-1]
 }
