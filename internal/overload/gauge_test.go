@@ -322,3 +322,23 @@ func TestRippleOfASteadyLoadEndsNoHold(t *testing.T) {
 		}
 	})
 }
+
+// A real node with full boards near its limit lags by 1 to 3 ms, and stalls every few seconds whatever its pace.
+func TestStallsOfABusyNodeSeldomHoldAnOverload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, usual := range []time.Duration{ms, 2 * ms, 3 * ms} {
+			const stalls = 1000
+			var n node
+			random, held := rand.New(rand.NewPCG(0, 0)), 0
+			for range stalls {
+				n.run(400*ms, time.Duration(15+random.IntN(45))*ms, ms)
+				if n.run(time.Second+time.Duration(random.IntN(3000))*ms, usual, ms); n.Level().Overloaded {
+					held++
+				}
+			}
+			if held > stalls/4 {
+				t.Errorf("at a lag of %v, an overload lasted from %d of %d stalls to the next", usual, held, stalls)
+			}
+		}
+	})
+}

@@ -35,7 +35,7 @@ var holds = [...]time.Duration{0, 0, 4 * time.Second, 8 * time.Second, 32 * time
 
 func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	l.stayed += elapsed
-	if lag < levels[l.level].from/10 { // a busy node has peaks too, but no such calm before them
+	if levels[l.level].isCalm(lag) {
 		l.calmTill = l.stayed + 2*memory
 	} else if wanted >= l.level && l.stayed < l.calmTill {
 		clear(l.rungs[:l.level+1])
@@ -55,6 +55,12 @@ func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	for l.level > wanted && l.rungs[l.level].holdLeft <= 0 {
 		l.stepDown()
 	}
+}
+
+// isCalm reports whether the lag is so low that a sudden rise to this level is a spike. A busy node has peaks too, but no
+// such calm before them. An overload asks for less calm: a node with full boards never gets that far below it between stalls.
+func (l *Level) isCalm(lag time.Duration) bool {
+	return lag < l.from/10 || l.Overloaded && lag < l.from/3
 }
 
 // trialFactor makes the trial of a quicker pace last longer while the node is not at ease. A node that barely keeps up takes
