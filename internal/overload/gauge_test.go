@@ -51,7 +51,7 @@ func TestGaugeNamesTheCause(t *testing.T) {
 					t.Errorf("cause %q, refuses %v", n.Overloaded(), n.Refuses())
 				}
 				n.run(5*time.Second, 0, ms)
-				if n.Level().Busy() || n.Overloaded() != "" || n.Refuses() {
+				if n.Level().from > 0 || n.Overloaded() != "" || n.Refuses() {
 					t.Errorf("after the load: %+v, cause %q", n.Level(), n.Overloaded())
 				}
 				log := n.log.String()
@@ -92,7 +92,7 @@ func TestOnePauseIsNoOverload(t *testing.T) {
 func TestNodeWithFewMessagesNeitherBatchesNorRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := node{Gauge: Gauge{traffic: trafficAt(manyMessages-1, &levels[0])}}
-		if n.run(5*time.Second, 3*ms, ms); n.Level().Busy() {
+		if n.run(5*time.Second, 3*ms, ms); n.Level().from > 0 {
 			t.Errorf("%+v", n.Level())
 		}
 		if n.run(5*time.Second, time.Second, ms); n.Refuses() {
@@ -157,7 +157,7 @@ func TestNodeThatRestsBetweenBurstsKeepsEveryMoveAndHoldsNoEdit(t *testing.T) {
 			n.run(2*samplePause, 15*ms, ms)
 			n.run(samplePause, 0, ms)
 		}
-		if now := n.Level(); !now.Busy() || now.Batch > 0 || now.Presence > 0 {
+		if now := n.Level(); now.from == 0 || now.Batch > 0 || now.Presence > 0 {
 			t.Errorf("want batches of presence only, got %+v", now)
 		}
 	})
@@ -226,7 +226,7 @@ func TestNodeRecoversFromRepeatedSpikes(t *testing.T) {
 					if n.run(recovery, lightLag, ms); n.Level().Presence > 0 || n.Level().Batch > 0 {
 						t.Errorf("after %d spikes of %v, %v apart, the node still slows its users: %+v", spikes, spike, pause, n.Level())
 					}
-					if n.run(4*time.Second, 0, ms); n.Level().Busy() {
+					if n.run(4*time.Second, 0, ms); n.Level().from > 0 {
 						t.Errorf("after %d spikes of %v, %v apart, the node does not recover: %+v", spikes, spike, pause, n.Level())
 					}
 				}

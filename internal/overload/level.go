@@ -19,9 +19,6 @@ type Level struct {
 	Overloaded bool
 }
 
-// Busy reports whether the node is behind at all.
-func (l *Level) Busy() bool { return l.from > 0 }
-
 // QuickestPresence is the pace of both clients in a small room on a quiet node. SlowestPresence still lets a cursor move
 // more than twice a second.
 const (
