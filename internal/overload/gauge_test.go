@@ -326,7 +326,7 @@ func TestRippleOfASteadyLoadEndsNoHold(t *testing.T) {
 // A real node with full boards near its limit lags by 1 to 3 ms, and stalls every few seconds whatever its pace.
 func TestStallsOfABusyNodeSeldomHoldAnOverload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, usual := range []time.Duration{ms, 2 * ms, 3 * ms} {
+		for _, usual := range []time.Duration{ms, 2 * ms, 3 * ms, 5 * ms} {
 			const stalls = 1000
 			var n node
 			random, held := rand.New(rand.NewPCG(0, 0)), 0
@@ -338,6 +338,28 @@ func TestStallsOfABusyNodeSeldomHoldAnOverload(t *testing.T) {
 			}
 			if held > stalls/4 {
 				t.Errorf("at a lag of %v, an overload lasted from %d of %d stalls to the next", usual, held, stalls)
+			}
+		}
+	})
+}
+
+func TestStallsEndNoHoldOfARealOverload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, apart := range []time.Duration{3 * time.Second, 10 * time.Second} {
+			var n node
+			quicker := 0
+			for passed := time.Duration(0); passed < 3*time.Minute; passed += samplePause {
+				lag := 40 * ms
+				if n.Level().Overloaded && passed%apart >= 200*ms { // the node keeps up, and does not stall
+					lag = 3 * ms
+				}
+				was := n.Level().Overloaded
+				if n.run(samplePause, lag, ms); passed > time.Minute && was && !n.Level().Overloaded {
+					quicker++
+				}
+			}
+			if quicker > 6 {
+				t.Errorf("with stalls %v apart, the node has tried a quicker pace %d times in two minutes", apart, quicker)
 			}
 		}
 	})

@@ -10,6 +10,7 @@ type ladder struct {
 	level    int
 	stayed   time.Duration // at this level
 	calmTill time.Duration // a lag that calls for this level before it has stayed so long is a spike
+	easeTill time.Duration // a lag that calls for an overload before it has stayed so long is a stall
 	rising   time.Duration // how long the lag has called for a higher level
 	rungs    [len(levels)]rung
 }
@@ -35,10 +36,14 @@ var holds = [...]time.Duration{0, 0, 4 * time.Second, 8 * time.Second, 32 * time
 
 func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	l.stayed += elapsed
-	if levels[l.level].isCalm(lag) {
+	if lag < levels[l.level].from/10 { // a busy node has peaks too, but no such calm before them
 		l.calmTill = l.stayed + 2*memory
 	} else if wanted >= l.level && l.stayed < l.calmTill {
 		clear(l.rungs[:l.level+1])
+	}
+	// Too much load shows before pages have obeyed, or it creeps up. A stall, as when full boards are saved, does neither.
+	if next := &levels[min(l.level+1, highestHeld)]; next.Overloaded && lag < next.from/2 && l.stayed > obeyedAfter {
+		l.easeTill = l.stayed + 150*ms
 	}
 	for n := range l.rungs {
 		l.rungs[n].holdLeft -= elapsed
@@ -57,12 +62,6 @@ func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	}
 }
 
-// isCalm reports whether the lag is so low that a sudden rise to this level is a spike. A busy node has peaks too, but no
-// such calm before them. An overload asks for less calm: a node with full boards never gets that far below it between stalls.
-func (l *Level) isCalm(lag time.Duration) bool {
-	return lag < l.from/10 || l.Overloaded && lag < l.from/3
-}
-
 // trialFactor makes the trial of a quicker pace last longer while the node is not at ease. A node that barely keeps up takes
 // long to fall behind again, and its pages would be told a new pace each time.
 func (l *Level) trialFactor(lag time.Duration) time.Duration {
@@ -78,13 +77,13 @@ func (l *ladder) worksOffTrial(lag time.Duration) bool {
 }
 
 func (l *ladder) stepUp() {
-	l.enter(l.level + 1)
-	if r := &l.rungs[l.level]; r.trialLeft > 0 && l.level <= highestHeld {
+	if r := &l.rungs[l.level+1]; r.trialLeft > 0 && l.level < highestHeld && l.stayed >= l.easeTill {
 		r.wrongSteps = min(r.wrongSteps+1, len(holds)-1)
 		r.holdLeft = holds[r.wrongSteps]
 	} else {
 		*r = rung{}
 	}
+	l.enter(l.level + 1)
 }
 
 // stepDown stays one level below a held one for the trial, and forgets what it knew of the lower ones.
@@ -98,7 +97,7 @@ func (l *ladder) stepDown() {
 	l.enter(l.level - 1)
 }
 
-func (l *ladder) enter(level int) { l.level, l.stayed, l.calmTill = level, 0, 0 }
+func (l *ladder) enter(level int) { l.level, l.stayed, l.calmTill, l.easeTill = level, 0, 0, 0 }
 
 // noteRate ends a hold if the messages have fallen to half of what they were at its level.
 func (l *ladder) noteRate(rate float64) {
