@@ -41,7 +41,8 @@ func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	} else if wanted >= l.level && l.stayed < l.calmTill {
 		clear(l.rungs[:l.level+1])
 	}
-	// Too much load shows before pages have obeyed, or it creeps up. A stall, as when full boards are saved, does neither.
+	// If a pace is too quick for the load, the lag returns within its first second, or it creeps up. A later lag that
+	// doubles at once is a stall, as when full boards are saved. It fails no trial, and the count of wrong steps begins anew.
 	if next := &levels[min(l.level+1, highestHeld)]; next.Overloaded && lag < next.from/2 && l.stayed > obeyedAfter {
 		l.easeTill = l.stayed + 150*ms
 	}
