@@ -36,7 +36,8 @@ type Gauge struct {
 	wanted    int                  // the level that the lag calls for
 	ladder    ladder
 	traffic   traffic
-	exhausted time.Duration // how long the node has been at its last level
+	lastLag   time.Duration
+	exhausted time.Duration // for how much of its time at the last level the lag has not fallen
 	report    report
 }
 
@@ -108,14 +109,17 @@ func (g *Gauge) Sample(w Wait, elapsed time.Duration) {
 	defer g.mu.Unlock()
 	g.node.add(w, elapsed)
 	_, lag := g.worstLocked()
-	g.wanted = levelFor(lag, min(g.wanted, g.ladder.level)) // a level that is merely held is not reached
+	g.wanted = levelFor(lag, min(g.wanted, int(g.level.Load()))) // a level that is merely held is not reached
 	if g.traffic.tooLittleToBatch && !levels[g.wanted].Overloaded {
 		g.wanted = 0
 	}
-	g.ladder.move(g.wanted, lag, elapsed)
-	g.level.Store(int32(g.ladder.level))
-	g.exhausted += elapsed
-	if g.wanted < len(levels)-1 || g.traffic.tooLittleToRefuse {
+	level := g.ladder.move(g.wanted, lag, elapsed)
+	g.level.Store(int32(level))
+	if lag >= g.lastLag { // a node that works off a backlog will catch up
+		g.exhausted += elapsed
+	}
+	g.lastLag = lag
+	if level < len(levels)-1 || g.traffic.tooLittleToRefuse {
 		g.exhausted = 0
 	}
 }
@@ -127,8 +131,8 @@ func (g *Gauge) Refuses() bool {
 	return g.exhausted >= refuseAfter
 }
 
-// refuseAfter leaves the node time to reach its last level, and about a second to catch up there.
-const refuseAfter = 2 * time.Second
+// refuseAfter leaves the last level time to take effect.
+const refuseAfter = time.Second
 
 // worstLocked blames Redis only if the node itself is far less behind: a node that is short of CPU also reads replies late.
 func (g *Gauge) worstLocked() (Cause, time.Duration) {

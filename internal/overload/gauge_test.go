@@ -214,7 +214,7 @@ func TestNodeRecoversFromRepeatedSpikes(t *testing.T) {
 		for _, spike := range kindsOfSpikes {
 			for pause := time.Second; pause <= 5*time.Second; pause += 250 * ms {
 				recovery := 6 * time.Second
-				if spike.lag >= 20*ms && pause == time.Second { // the lag never falls to a calm, so these are one long load
+				if spike.lag >= worstStall && pause <= 3*spike.length { // far behind for a quarter of the time: that is a load
 					recovery += holds[len(holds)-1]
 				}
 				for _, spikes := range []int{3, 4, 14} {
@@ -360,6 +360,41 @@ func TestStallsEndNoHoldOfARealOverload(t *testing.T) {
 			}
 			if quicker > 6 {
 				t.Errorf("with stalls %v apart, the node has tried a quicker pace %d times in two minutes", apart, quicker)
+			}
+		}
+	})
+}
+
+// heldNode has learnt that it needs its slowest pace. Its lag at that pace swings between two values.
+func heldNode(low, high time.Duration) *node {
+	n := new(node)
+	for step := range int(30 * time.Second / window) {
+		lag := 40 * ms
+		if n.Level().Presence == SlowestPresence {
+			lag = []time.Duration{low, high}[step%2]
+		}
+		n.run(window, lag, ms)
+		n.endWindow(10_000)
+	}
+	return n
+}
+
+func TestHoldEndsWhenTheTrafficFallsButNotInAStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, high := range []time.Duration{3 * ms, 30 * ms} {
+			n := heldNode(3*ms, high)
+			windows := func(count int, rate float64) {
+				for range count {
+					n.endWindow(rate)
+					n.run(window, ms, ms)
+				}
+			}
+			windows(2, 2000)
+			if windows(1, 10_000); n.Level().Presence != SlowestPresence {
+				t.Errorf("a second of few messages has ended the hold: %+v", n.Level())
+			}
+			if windows(3, 2000); n.Level().Presence > 0 {
+				t.Errorf("after lags of up to %v, the hold outlasts the traffic: %+v", high, n.Level())
 			}
 		}
 	})

@@ -2,17 +2,21 @@ package overload
 
 import "time"
 
-// ladder moves a node between the levels. A level that works removes the lag that called for it, so the lag cannot tell
-// whether the level is still needed. The ladder steps down to find out. If it keeps having to come back within the
-// trial, it holds the level, for longer each time. Spikes, as from bursts of joins, differ from such a load: they come
-// out of a calm, and at any level. So a spike ends a hold, and so does a fall of the traffic. See also [highestHeld].
+// ladder moves a node between the levels up to [highestHeld].
+//
+// It steps up only for a lag that outlasts a stall. A node with full boards stalls every few seconds, to save some or to
+// collect their garbage, and a slower pace does nothing about that.
+//
+// A level that works removes the lag that called for it, so the lag cannot tell whether the level is still needed. The
+// ladder steps down to find out. If it keeps having to come back within the trial, it holds the level, for longer each
+// time. A fall of the traffic ends a hold.
 type ladder struct {
-	level    int
-	stayed   time.Duration // at this level
-	calmTill time.Duration // a lag that calls for this level before it has stayed so long is a spike
-	easeTill time.Duration // a lag that calls for an overload before it has stayed so long is a stall
-	rising   time.Duration // how long the lag has called for a higher level
-	rungs    [len(levels)]rung
+	level     int
+	descended bool          // to this level
+	stayed    time.Duration // at this level
+	rising    time.Duration // how long the lag has called for a higher level
+	lull      int           // how many windows in a row have had few messages for this level
+	rungs     [highestHeld + 1]rung
 }
 
 // rung is what the ladder has learnt about one level.
@@ -25,27 +29,21 @@ type rung struct {
 }
 
 const (
+	// A stall raises the lag for less than longestStall, and to less than worstStall.
+	longestStall = 1500 * ms
+	worstStall   = 100 * ms
+
 	trial = 1500 * ms
 	// obeyedAfter is when pages have taken up a new pace.
 	obeyedAfter = time.Second
 )
 
-// holds has the length of a hold for each number of wrong steps. One may be chance. The shortest hold is well over a trial,
-// so spikes that spoil the trials mostly end the holds too. If they happen to miss the holds, they pass for a load.
+// holds has the length of a hold for each number of wrong steps. One may be chance.
 var holds = [...]time.Duration{0, 0, 4 * time.Second, 8 * time.Second, 32 * time.Second}
 
-func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
+// move returns the node's level.
+func (l *ladder) move(wanted int, lag, elapsed time.Duration) int {
 	l.stayed += elapsed
-	if lag < levels[l.level].from/10 { // a busy node has peaks too, but no such calm before them
-		l.calmTill = l.stayed + 2*memory
-	} else if wanted >= l.level && l.stayed < l.calmTill {
-		clear(l.rungs[:l.level+1])
-	}
-	// If a pace is too quick for the load, the lag returns within its first second, or it creeps up. A later lag that
-	// doubles at once is a stall, as when full boards are saved. It fails no trial, and the count of wrong steps begins anew.
-	if next := &levels[min(l.level+1, highestHeld)]; next.Overloaded && lag < next.from/2 && l.stayed > obeyedAfter {
-		l.easeTill = l.stayed + 150*ms
-	}
 	for n := range l.rungs {
 		l.rungs[n].holdLeft -= elapsed
 		l.rungs[n].trialLeft -= elapsed / levels[n].trialFactor(lag)
@@ -54,31 +52,39 @@ func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	if wanted <= l.level {
 		l.rising = 0
 	}
-	for l.level < wanted && l.rising >= levels[l.level+1].after && !l.worksOffTrial(lag) {
+	for l.level < min(wanted, highestHeld) && l.rising >= levels[l.level+1].after+l.patience(lag) {
 		l.rising -= levels[l.level+1].after
 		l.stepUp()
 	}
 	for l.level > wanted && l.rungs[l.level].holdLeft <= 0 {
 		l.stepDown()
 	}
+	if l.level == highestHeld {
+		return max(l.level, wanted)
+	}
+	return l.level
+}
+
+// patience returns how long the lag may still be a stall. Just after a step down, that step is the likelier cause. The first
+// level slows nobody, so it follows the lag at once.
+func (l *ladder) patience(lag time.Duration) time.Duration {
+	if lag >= worstStall || l.descended && l.stayed < trial || l.level == 0 {
+		return 0
+	}
+	return longestStall
 }
 
 // trialFactor makes the trial of a quicker pace last longer while the node is not at ease. A node that barely keeps up takes
 // long to fall behind again, and its pages would be told a new pace each time.
 func (l *Level) trialFactor(lag time.Duration) time.Duration {
-	if l.Presence > 0 && lag >= l.from/3 {
+	if l.Presence > 0 && lag >= l.from/10 {
 		return 10
 	}
 	return 1
 }
 
-// worksOffTrial reports whether the lag can be the backlog of a failed trial, which is no reason to go above a held pace.
-func (l *ladder) worksOffTrial(lag time.Duration) bool {
-	return levels[l.level].Presence > 0 && holds[l.rungs[l.level].wrongSteps] > 0 && l.stayed < trial && lag < 100*ms
-}
-
 func (l *ladder) stepUp() {
-	if r := &l.rungs[l.level+1]; r.trialLeft > 0 && l.level < highestHeld && l.stayed >= l.easeTill {
+	if r := &l.rungs[l.level+1]; r.trialLeft > 0 {
 		r.wrongSteps = min(r.wrongSteps+1, len(holds)-1)
 		r.holdLeft = holds[r.wrongSteps]
 	} else {
@@ -98,16 +104,19 @@ func (l *ladder) stepDown() {
 	l.enter(l.level - 1)
 }
 
-func (l *ladder) enter(level int) { l.level, l.stayed, l.calmTill, l.easeTill = level, 0, 0, 0 }
+func (l *ladder) enter(level int) {
+	l.level, l.descended, l.stayed, l.lull = level, level < l.level, 0, 0
+}
 
-// noteRate ends a hold if the messages have fallen to half of what they were at its level.
+// noteRate ends a hold if the messages have fallen to half of what they were at its level, for longer than in a stall.
 func (l *ladder) noteRate(rate float64) {
 	switch r := &l.rungs[l.level]; {
 	case l.stayed < obeyedAfter:
-	case 2*rate*float64(r.windows) < r.rates:
-		clear(l.rungs[:])
+	case 2*rate*float64(r.windows) >= r.rates:
+		r.rates, r.windows, l.lull = r.rates+rate, r.windows+1, 0
 	default:
-		r.rates += rate
-		r.windows++
+		if l.lull++; l.lull >= int(longestStall/window) {
+			clear(l.rungs[:])
+		}
 	}
 }

@@ -5,7 +5,7 @@ import "time"
 // Level says how much less a node does, in order to keep up.
 type Level struct {
 	from  time.Duration // the lag at which the level begins
-	after time.Duration // how long that lag must last at the level below, so that a short spike slows no edit
+	after time.Duration // how long that lag must last at the level below, besides the ladder's patience
 
 	// Batch is the least time between two round trips to Redis, and BatchPresence the same if only presence waits.
 	Batch, BatchPresence time.Duration

@@ -27,6 +27,11 @@ func inWorld(t *testing.T, rooms, size int, cost, distance time.Duration, test f
 
 // The loads go from two thirds of what the node can do unpaced to eight times that.
 func TestEverySteadyLoadSettles(t *testing.T) {
+	t.Run("without stalls", func(t *testing.T) { sweepLoads(t, func(*world) {}) })
+	t.Run("with stalls", func(t *testing.T) { sweepLoads(t, (*world).stallOften) })
+}
+
+func sweepLoads(t *testing.T, prepare func(*world)) {
 	const rooms, size, minutes = 10, 4, 3
 	paces := []time.Duration{0, 85 * ms, 225 * ms, overload.SlowestPresence}
 	var loads, changes atomic.Int64
@@ -47,6 +52,7 @@ func TestEverySteadyLoadSettles(t *testing.T) {
 		t.Run(cost.String(), func(t *testing.T) {
 			t.Parallel()
 			inWorld(t, rooms, size, cost, 0, func(w *world) {
+				prepare(w)
 				time.Sleep(time.Minute)
 				s := w.watch(minutes * time.Minute)
 				loads.Add(1)
@@ -100,22 +106,23 @@ func TestCrowdsAndDistanceDoNotRaiseTheLevel(t *testing.T) {
 	}
 }
 
-func TestSurgeJustAfterATrialRefusesNobody(t *testing.T) {
+func TestSurgeAroundATrialRefusesNobody(t *testing.T) {
 	for _, surge := range []time.Duration{3 * ms, 4800 * µs} {
-		inWorld(t, 10, 4, 1200*µs, 0, func(w *world) {
-			time.Sleep(time.Minute)
-			for _, onTrial := range []bool{true, false} {
-				for waited := time.Duration(0); (w.load.Level().Presence == 0) != onTrial; waited += 10 * ms {
+		for _, later := range []time.Duration{0, 100 * ms, 300 * ms, time.Second} {
+			inWorld(t, 10, 4, 1200*µs, 0, func(w *world) {
+				time.Sleep(30 * time.Second)
+				for waited := time.Duration(0); w.load.Level().Presence > 0; waited += 10 * ms {
 					if time.Sleep(10 * ms); waited > time.Minute {
 						t.Fatal("the node tries no quicker pace")
 					}
 				}
-			}
-			w.locked(func() { w.cost = surge })
-			if s := w.watch(10 * time.Second); s.refused {
-				t.Errorf("at %v a move: %+v", surge, s)
-			}
-		})
+				time.Sleep(later)
+				w.locked(func() { w.cost = surge })
+				if s := w.watch(10 * time.Second); s.refused {
+					t.Errorf("at %v a move, from %v after a trial began: %+v", surge, later, s)
+				}
+			})
+		}
 	}
 }
 
@@ -144,7 +151,7 @@ func TestStallsMostlySlowCursorsOnlyWhileTheyRecur(t *testing.T) {
 		inWorld(t, 4, 4, 600*µs, 0, func(w *world) {
 			for range 10 {
 				time.Sleep(apart)
-				w.locked(func() { w.busyTill = time.Now().Add(300 * ms) })
+				w.stall(300 * ms)
 			}
 			time.Sleep(8 * time.Second) // the shortest hold, and the metric's delay
 			if s := w.watch(5 * time.Second); s.slowest >= smooth && s.overloaded == 0 {
@@ -166,7 +173,7 @@ func TestStallsOfAnOverloadedNodeRefuseNobodyAndKeepTheLogTrue(t *testing.T) {
 	inWorld(t, 10, 4, 2500*µs, 0, func(w *world) {
 		time.Sleep(30 * time.Second)
 		for _, apart := range []time.Duration{6 * time.Second, 2 * time.Second, 9 * time.Second, 3 * time.Second, 6 * time.Second} {
-			w.locked(func() { w.busyTill = time.Now().Add(300 * ms) })
+			w.stall(300 * ms)
 			if s := w.watch(apart); s.refused || s.slowest < 2 || !w.warns() {
 				t.Errorf("in the %v after a stall: %+v\n%s", apart, s, &w.log)
 			}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -70,6 +71,19 @@ func newWorld(ctx context.Context, rooms, size int, cost, distance time.Duration
 	w.tasks.Go(w.appendMoves)
 	w.tasks.Go(func() { w.load.Watch(w.ctx, slog.New(slog.NewTextHandler(w, nil))) })
 	return w
+}
+
+// stallOften gives the node other work every few seconds, as when it saves full boards or collects their garbage.
+func (w *world) stallOften() {
+	w.tasks.Go(func() {
+		for flow.Sleep(w.ctx, 2*time.Second+rand.N(3*time.Second), nil) {
+			w.stall(50*ms + rand.N(150*ms))
+		}
+	})
+}
+
+func (w *world) stall(d time.Duration) {
+	w.locked(func() { w.busyTill = time.Now().Add(max(0, time.Until(w.busyTill)) + d) })
 }
 
 func (w *world) close() {
