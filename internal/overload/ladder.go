@@ -14,9 +14,9 @@ type ladder struct {
 	level     int
 	descended bool          // to this level
 	stayed    time.Duration // at this level
-	rising    time.Duration // how long the lag has called for a higher level
 	lull      int           // how many windows in a row have had few messages for this level
 	rungs     [highestHeld + 1]rung
+	called    [highestHeld + 1]time.Duration // how long the lag has called for each level, or a higher one
 }
 
 // rung is what the ladder has learnt about one level.
@@ -47,13 +47,10 @@ func (l *ladder) move(wanted int, lag, elapsed time.Duration) int {
 	for n := range l.rungs {
 		l.rungs[n].holdLeft -= elapsed
 		l.rungs[n].trialLeft -= elapsed / levels[n].trialFactor(lag)
+		l.called[n] += elapsed
 	}
-	l.rising += elapsed
-	if wanted <= l.level {
-		l.rising = 0
-	}
-	for l.level < min(wanted, highestHeld) && l.rising >= levels[l.level+1].after+l.patience(lag) {
-		l.rising -= levels[l.level+1].after
+	clear(l.called[min(wanted, highestHeld)+1:])
+	for l.level < min(wanted, highestHeld) && min(l.stayed, l.called[l.level+1]-l.patience(lag)) >= levels[l.level+1].after {
 		l.stepUp()
 	}
 	for l.level > wanted && l.rungs[l.level].holdLeft <= 0 {
