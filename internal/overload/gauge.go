@@ -3,8 +3,8 @@
 //
 // The measure is lag: how long a ready socket waits for a CPU, or how much longer Redis takes than its distance explains.
 // A rate of messages would not do, since the same rate is light for one machine and too much for another. Doing less must
-// look neither like more load nor like recovery: the bursts that batching causes do not count (lag.go), a stall changes no
-// pace, and a level that has proved necessary is held for a while (ladder.go).
+// look neither like more load nor like recovery: the bursts that batching causes do not count (lag.go), a lag must outlast
+// a stall, and a level that has proved necessary is held for a while (ladder.go).
 package overload
 
 import (
@@ -37,7 +37,7 @@ type Gauge struct {
 	ladder    ladder
 	traffic   traffic
 	lastLag   time.Duration
-	exhausted time.Duration // for how much of its time at the last level the lag has not fallen
+	exhausted time.Duration // the time at the last level, except while the lag fell
 	report    report
 }
 

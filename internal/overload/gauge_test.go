@@ -129,7 +129,10 @@ func TestShortOverloadDoesNotSlowEdits(t *testing.T) {
 		var n node
 		n.run(5*time.Second, 5*ms, ms)
 		before := *n.Level()
-		n.run(400*ms, 200*ms, ms)
+		if n.run(400*ms, 200*ms, ms); *n.Level() != before {
+			t.Errorf("a stall has changed the level from %+v to %+v", before, n.Level())
+		}
+		n.run(600*ms, 200*ms, ms)
 		if now := *n.Level(); now.Presence <= before.Presence || now.Batch != before.Batch || now.Gather != before.Gather || now.Edits > 0 {
 			t.Errorf("from %+v to %+v", before, now)
 		}
@@ -214,7 +217,7 @@ func TestNodeRecoversFromRepeatedSpikes(t *testing.T) {
 		for _, spike := range kindsOfSpikes {
 			for pause := time.Second; pause <= 5*time.Second; pause += 250 * ms {
 				recovery := 6 * time.Second
-				if spike.lag >= worstStall && pause <= 3*spike.length { // far behind for a quarter of the time: that is a load
+				if spike.lag >= severeLag && pause <= 3*spike.length { // far behind for a quarter of the time: that is a load
 					recovery += holds[len(holds)-1]
 				}
 				for _, spikes := range []int{3, 4, 14} {

@@ -5,7 +5,7 @@ import "time"
 // ladder moves a node between the levels up to [highestHeld].
 //
 // It steps up only for a lag that outlasts a stall. A node with full boards stalls every few seconds, to save some or to
-// collect their garbage, and a slower pace does nothing about that.
+// collect their garbage, whatever its pace.
 //
 // A level that works removes the lag that called for it, so the lag cannot tell whether the level is still needed. The
 // ladder steps down to find out. If it keeps having to come back within the trial, it holds the level, for longer each
@@ -29,9 +29,10 @@ type rung struct {
 }
 
 const (
-	// A stall raises the lag for less than longestStall, and to less than worstStall.
-	longestStall = 1500 * ms
-	worstStall   = 100 * ms
+	// A stall ends within longestStall. After severeStall, its lag is at least below severeLag.
+	longestStall = 1750 * ms
+	severeStall  = 600 * ms
+	severeLag    = 100 * ms
 
 	trial = 1500 * ms
 	// obeyedAfter is when pages have taken up a new pace.
@@ -50,7 +51,7 @@ func (l *ladder) move(wanted int, lag, elapsed time.Duration) int {
 		l.called[n] += elapsed
 	}
 	clear(l.called[min(wanted, highestHeld)+1:])
-	for l.level < min(wanted, highestHeld) && min(l.stayed, l.called[l.level+1]-l.patience(lag)) >= levels[l.level+1].after {
+	for l.level < min(wanted, highestHeld) && l.called[l.level+1] >= l.patience(lag) {
 		l.stepUp()
 	}
 	for l.level > wanted && l.rungs[l.level].holdLeft <= 0 {
@@ -62,11 +63,15 @@ func (l *ladder) move(wanted int, lag, elapsed time.Duration) int {
 	return l.level
 }
 
-// patience returns how long the lag may still be a stall. Just after a step down, that step is the likelier cause. The first
-// level slows nobody, so it follows the lag at once.
+// patience returns how long the lag may still be a stall.
 func (l *ladder) patience(lag time.Duration) time.Duration {
-	if lag >= worstStall || l.descended && l.stayed < trial || l.level == 0 {
+	switch {
+	case l.level == 0: // the next level slows nobody
 		return 0
+	case l.descended && l.stayed < obeyedAfter: // that step is the likelier cause
+		return 0
+	case lag >= severeLag:
+		return severeStall
 	}
 	return longestStall
 }
@@ -88,6 +93,9 @@ func (l *ladder) stepUp() {
 		*r = rung{}
 	}
 	l.enter(l.level + 1)
+	if levels[l.level].Presence > 0 {
+		clear(l.called[:]) // the new pace needs time to work off the backlog
+	}
 }
 
 // stepDown stays one level below a held one for the trial, and forgets what it knew of the lower ones.

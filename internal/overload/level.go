@@ -4,8 +4,7 @@ import "time"
 
 // Level says how much less a node does, in order to keep up.
 type Level struct {
-	from  time.Duration // the lag at which the level begins
-	after time.Duration // how long that lag must last at the level below, besides the ladder's patience
+	from time.Duration // the lag at which the level begins
 
 	// Batch is the least time between two round trips to Redis, and BatchPresence the same if only presence waits.
 	Batch, BatchPresence time.Duration
@@ -32,10 +31,10 @@ const (
 var levels = [...]Level{
 	{BatchPresence: 8 * ms},
 	{from: 100 * time.Microsecond, BatchPresence: 16 * ms, GatherPresence: ms},
-	{from: 2 * ms, after: 250 * ms, Batch: 16 * ms, BatchPresence: 32 * ms, Gather: ms, GatherPresence: ms},
-	{from: 3 * ms, after: 100 * ms, Batch: 24 * ms, BatchPresence: 24 * ms, Gather: ms, GatherPresence: 64 * ms, Presence: 85 * ms},
+	{from: 2 * ms, Batch: 16 * ms, BatchPresence: 32 * ms, Gather: ms, GatherPresence: ms},
+	{from: 3 * ms, Batch: 24 * ms, BatchPresence: 24 * ms, Gather: ms, GatherPresence: 64 * ms, Presence: 85 * ms},
 	{from: 12 * ms, Batch: 24 * ms, BatchPresence: 24 * ms, Gather: ms, GatherPresence: 100 * ms, Presence: 225 * ms, Overloaded: true},
-	{from: 18 * ms, after: 600 * ms, Batch: 24 * ms, BatchPresence: 24 * ms, Gather: ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},
+	{from: 18 * ms, Batch: 24 * ms, BatchPresence: 24 * ms, Gather: ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},
 	{from: 22 * ms, Batch: 48 * ms, BatchPresence: 48 * ms, Gather: 32 * ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},
 	{from: 30 * ms, Batch: 96 * ms, BatchPresence: 96 * ms, Gather: 64 * ms, GatherPresence: 100 * ms, Presence: SlowestPresence, Edits: 100 * ms, Overloaded: true},
 	{from: 60 * ms, Batch: 96 * ms, BatchPresence: 96 * ms, Gather: 150 * ms, GatherPresence: 150 * ms, Presence: SlowestPresence, Edits: 200 * ms, Overloaded: true},

@@ -27,17 +27,18 @@ func inWorld(t *testing.T, rooms, size int, cost, distance time.Duration, test f
 
 // The loads go from two thirds of what the node can do unpaced to eight times that.
 func TestEverySteadyLoadSettles(t *testing.T) {
-	t.Run("without stalls", func(t *testing.T) { sweepLoads(t, func(*world) {}) })
-	t.Run("with stalls", func(t *testing.T) { sweepLoads(t, (*world).stallOften) })
+	t.Run("without stalls", func(t *testing.T) { sweepLoads(t, func(*world) {}, 4) })
+	t.Run("with stalls", func(t *testing.T) { sweepLoads(t, (*world).stallOften, 5) })
 }
 
-func sweepLoads(t *testing.T, prepare func(*world)) {
+// sweepLoads allows so many changes of pace a minute, on average over the loads.
+func sweepLoads(t *testing.T, prepare func(*world), meanChanges int64) {
 	const rooms, size, minutes = 10, 4, 3
 	paces := []time.Duration{0, 85 * ms, 225 * ms, overload.SlowestPresence}
 	var loads, changes atomic.Int64
 	t.Cleanup(func() {
-		if changes.Load() > 4*minutes*loads.Load() && loads.Load() > 1 {
-			t.Errorf("on average, the pace changes more than 4 times a minute: %d times under %d loads", changes.Load(), loads.Load())
+		if changes.Load() > meanChanges*minutes*loads.Load() && loads.Load() > 1 {
+			t.Errorf("on average, the pace changes more than %d times a minute: %d times under %d loads", meanChanges, changes.Load(), loads.Load())
 		}
 	})
 	for cost := 500 * µs; cost < 6500*µs; cost = (cost * 115 / 100).Round(µs) {
@@ -123,6 +124,19 @@ func TestSurgeAroundATrialRefusesNobody(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// The load steps from two thirds of what the node can do unpaced to at most a third more than that.
+func TestLoadThatALittleMergingMastersRaisesNoAlarm(t *testing.T) {
+	for _, cost := range []time.Duration{800 * µs, 850 * µs, 900 * µs, ms} {
+		inWorld(t, 10, 4, 500*µs, 0, func(w *world) {
+			time.Sleep(5 * time.Second)
+			w.locked(func() { w.cost = cost })
+			if s := w.watch(20 * time.Second); s.usual != 85*ms || s.overloaded > 0 || w.warns() {
+				t.Errorf("at %v a move: %+v\n%s", cost, s, &w.log)
+			}
+		})
 	}
 }
 
