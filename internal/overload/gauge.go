@@ -113,7 +113,11 @@ func (g *Gauge) Sample(w Wait, elapsed time.Duration) {
 	if g.traffic.tooLittleToBatch && !levels[g.wanted].Overloaded {
 		g.wanted = 0
 	}
-	level := g.ladder.move(g.wanted, lag, elapsed)
+	g.ladder.move(min(g.wanted, highestHeld), lag, elapsed)
+	level := g.ladder.level
+	if level == highestHeld {
+		level = max(level, g.wanted)
+	}
 	g.level.Store(int32(level))
 	if lag >= g.lastLag { // a node that works off a backlog will catch up
 		g.exhausted += elapsed

@@ -132,7 +132,7 @@ func TestShortOverloadDoesNotSlowEdits(t *testing.T) {
 		if n.run(400*ms, 200*ms, ms); *n.Level() != before {
 			t.Errorf("a stall has changed the level from %+v to %+v", before, n.Level())
 		}
-		n.run(600*ms, 200*ms, ms)
+		n.run(400*ms, 200*ms, ms)
 		if now := *n.Level(); now.Presence <= before.Presence || now.Batch != before.Batch || now.Gather != before.Gather || now.Edits > 0 {
 			t.Errorf("from %+v to %+v", before, now)
 		}

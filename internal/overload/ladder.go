@@ -11,28 +11,30 @@ import "time"
 // ladder steps down to find out. If it keeps having to come back within the trial, it holds the level, for longer each
 // time. A fall of the traffic ends a hold.
 type ladder struct {
-	level     int
-	descended bool          // to this level
-	stayed    time.Duration // at this level
-	lull      int           // how many windows in a row have had few messages for this level
-	rungs     [highestHeld + 1]rung
-	called    [highestHeld + 1]time.Duration // how long the lag has called for each level, or a higher one
+	stay
+	rungs  [highestHeld + 1]rung
+	called [highestHeld + 1]time.Duration // how long the lag has called for each level, or a higher one
+}
+
+// stay is the time since the last step.
+type stay struct {
+	level              int
+	descended, inSurge bool // the step went down, or up under a severe lag
+	stayed             time.Duration
+	lull               time.Duration // how long there have been few messages for this level
 }
 
 // rung is what the ladder has learnt about one level.
 type rung struct {
-	trialLeft  time.Duration // coming back while any is left shows that the step down was wrong
-	wrongSteps int           // in a row
-	holdLeft   time.Duration
-	rates      float64 // the sum of the rates of messages at this level
-	windows    int     // their number
+	trialLeft      time.Duration // coming back while any is left shows that the step down was wrong
+	wrongSteps     int           // in a row
+	holdLeft       time.Duration
+	rates, windows float64 // the sum and the number of the rates of messages at this level
 }
 
 const (
-	// A stall ends within longestStall. After severeStall, its lag is at least below severeLag.
-	longestStall = 1750 * ms
-	severeStall  = 600 * ms
-	severeLag    = 100 * ms
+	// A stall ends within longestStall, and seldom raises the lag to severeLag.
+	longestStall, severeLag = 1750 * ms, 100 * ms
 
 	trial = 1500 * ms
 	// obeyedAfter is when pages have taken up a new pace.
@@ -42,38 +44,34 @@ const (
 // holds has the length of a hold for each number of wrong steps. One may be chance.
 var holds = [...]time.Duration{0, 0, 4 * time.Second, 8 * time.Second, 32 * time.Second}
 
-// move returns the node's level.
-func (l *ladder) move(wanted int, lag, elapsed time.Duration) int {
+func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	l.stayed += elapsed
 	for n := range l.rungs {
+		l.called[n] += elapsed
 		l.rungs[n].holdLeft -= elapsed
 		l.rungs[n].trialLeft -= elapsed / levels[n].trialFactor(lag)
-		l.called[n] += elapsed
 	}
-	clear(l.called[min(wanted, highestHeld)+1:])
-	for l.level < min(wanted, highestHeld) && l.called[l.level+1] >= l.patience(lag) {
-		l.stepUp()
+	clear(l.called[wanted+1:])
+	for l.level < wanted && l.called[l.level+1] >= l.patience(lag) {
+		l.stepUp(lag)
 	}
 	for l.level > wanted && l.rungs[l.level].holdLeft <= 0 {
 		l.stepDown()
 	}
-	if l.level == highestHeld {
-		return max(l.level, wanted)
-	}
-	return l.level
 }
 
-// patience returns how long the lag may still be a stall.
+// patience returns how long a lag must call for the next level. The first level slows nobody, and a lag just after a step
+// down is likelier due to that step than to a stall. A severe lag that a slower pace has not mended is no stall either.
 func (l *ladder) patience(lag time.Duration) time.Duration {
 	switch {
-	case l.level == 0: // the next level slows nobody
+	case l.level == 0, l.descended && l.stayed < obeyedAfter:
 		return 0
-	case l.descended && l.stayed < obeyedAfter: // that step is the likelier cause
-		return 0
-	case lag >= severeLag:
-		return severeStall
+	case lag < severeLag:
+		return longestStall
+	case l.inSurge:
+		return 300 * ms
 	}
-	return longestStall
+	return 600 * ms
 }
 
 // trialFactor makes the trial of a quicker pace last longer while the node is not at ease. A node that barely keeps up takes
@@ -85,14 +83,14 @@ func (l *Level) trialFactor(lag time.Duration) time.Duration {
 	return 1
 }
 
-func (l *ladder) stepUp() {
-	if r := &l.rungs[l.level+1]; r.trialLeft > 0 {
+func (l *ladder) stepUp(lag time.Duration) {
+	l.stay = stay{level: l.level + 1, inSurge: lag >= severeLag}
+	if r := &l.rungs[l.level]; r.trialLeft > 0 {
 		r.wrongSteps = min(r.wrongSteps+1, len(holds)-1)
 		r.holdLeft = holds[r.wrongSteps]
 	} else {
 		*r = rung{}
 	}
-	l.enter(l.level + 1)
 	if levels[l.level].Presence > 0 {
 		clear(l.called[:]) // the new pace needs time to work off the backlog
 	}
@@ -106,22 +104,18 @@ func (l *ladder) stepDown() {
 		clear(l.rungs[:l.level])
 		l.rungs[l.level-1].holdLeft = trial
 	}
-	l.enter(l.level - 1)
-}
-
-func (l *ladder) enter(level int) {
-	l.level, l.descended, l.stayed, l.lull = level, level < l.level, 0, 0
+	l.stay = stay{level: l.level - 1, descended: true}
 }
 
 // noteRate ends a hold if the messages have fallen to half of what they were at its level, for longer than in a stall.
 func (l *ladder) noteRate(rate float64) {
 	switch r := &l.rungs[l.level]; {
 	case l.stayed < obeyedAfter:
-	case 2*rate*float64(r.windows) >= r.rates:
+	case 2*rate*r.windows >= r.rates:
 		r.rates, r.windows, l.lull = r.rates+rate, r.windows+1, 0
+	case l.lull < 2*window:
+		l.lull += window
 	default:
-		if l.lull++; l.lull >= int(longestStall/window) {
-			clear(l.rungs[:])
-		}
+		clear(l.rungs[:])
 	}
 }
