@@ -27,9 +27,6 @@ func (c *Cursors) Note(session string, f protocol.Frame) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.advanceLocked()
-	if c.moving == nil {
-		c.moving = map[string]struct{}{}
-	}
 	c.moving[session] = struct{}{}
 }
 
@@ -50,6 +47,6 @@ func (c *Cursors) advanceLocked() {
 	if over < cursorWindow {
 		c.before = len(c.moving)
 	}
-	clear(c.moving)
+	c.moving = map[string]struct{}{}
 	c.ends = time.Now().Add(cursorWindow)
 }

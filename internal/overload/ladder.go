@@ -21,7 +21,7 @@ type stay struct {
 	level              int
 	descended, inSurge bool // the step went down, or up under a severe lag
 	stayed             time.Duration
-	lull               time.Duration // how long there have been few messages for this level
+	busyTill           time.Duration // when the messages were last as many as usual at this level
 }
 
 // rung is what the ladder has learnt about one level.
@@ -49,7 +49,12 @@ func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	for n := range l.rungs {
 		l.called[n] += elapsed
 		l.rungs[n].holdLeft -= elapsed
-		l.rungs[n].trialLeft -= elapsed / levels[n].trialFactor(lag)
+		// A node that barely keeps up takes long to fall behind again, so the trial of a pace lasts longer unless it is at ease.
+		if levels[n].Presence > 0 && lag >= levels[n].from/10 {
+			l.rungs[n].trialLeft -= elapsed / 10
+		} else {
+			l.rungs[n].trialLeft -= elapsed
+		}
 	}
 	clear(l.called[wanted+1:])
 	for l.level < wanted && l.called[l.level+1] >= l.patience(lag) {
@@ -72,15 +77,6 @@ func (l *ladder) patience(lag time.Duration) time.Duration {
 		return 300 * ms
 	}
 	return 600 * ms
-}
-
-// trialFactor makes the trial of a quicker pace last longer while the node is not at ease. A node that barely keeps up takes
-// long to fall behind again, and its pages would be told a new pace each time.
-func (l *Level) trialFactor(lag time.Duration) time.Duration {
-	if l.Presence > 0 && lag >= l.from/10 {
-		return 10
-	}
-	return 1
 }
 
 func (l *ladder) stepUp(lag time.Duration) {
@@ -112,10 +108,8 @@ func (l *ladder) noteRate(rate float64) {
 	switch r := &l.rungs[l.level]; {
 	case l.stayed < obeyedAfter:
 	case 2*rate*r.windows >= r.rates:
-		r.rates, r.windows, l.lull = r.rates+rate, r.windows+1, 0
-	case l.lull < 2*window:
-		l.lull += window
-	default:
+		r.rates, r.windows, l.busyTill = r.rates+rate, r.windows+1, l.stayed
+	case l.stayed-l.busyTill > 5*window/2:
 		clear(l.rungs[:])
 	}
 }

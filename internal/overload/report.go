@@ -115,11 +115,10 @@ func (r *report) end() bool {
 }
 
 func (r *report) weigh(cause Cause, elapsed time.Duration) Cause {
-	if cause == Redis {
-		r.blame = min(r.blame+elapsed, 2*reportAfter)
-	} else {
-		r.blame = max(r.blame-elapsed, -2*reportAfter)
+	if cause != Redis {
+		elapsed = -elapsed
 	}
+	r.blame = min(max(r.blame+elapsed, -2*reportAfter), 2*reportAfter)
 	if r.blame > 0 {
 		return Redis
 	}
