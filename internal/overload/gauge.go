@@ -36,8 +36,7 @@ type Gauge struct {
 	wanted    int                  // the level that the lag calls for
 	ladder    ladder
 	traffic   traffic
-	lastLag   time.Duration
-	exhausted time.Duration // the time at the last level, except while the lag fell
+	exhausted time.Duration // how long the node has been at its last level without catching up
 	report    report
 }
 
@@ -113,16 +112,15 @@ func (g *Gauge) Sample(w Wait, elapsed time.Duration) {
 	if g.traffic.tooLittleToBatch && !levels[g.wanted].Overloaded {
 		g.wanted = 0
 	}
+	if lag >= min(g.ladder.lag, time.Second) { // a node whose lag is short and falls is about to catch up
+		g.exhausted += elapsed
+	}
 	g.ladder.move(min(g.wanted, highestHeld), lag, elapsed)
 	level := g.ladder.level
 	if level == highestHeld {
 		level = max(level, g.wanted)
 	}
 	g.level.Store(int32(level))
-	if lag >= g.lastLag { // a node that works off a backlog will catch up
-		g.exhausted += elapsed
-	}
-	g.lastLag = lag
 	if level < len(levels)-1 || g.traffic.tooLittleToRefuse {
 		g.exhausted = 0
 	}
@@ -135,7 +133,7 @@ func (g *Gauge) Refuses() bool {
 	return g.exhausted >= refuseAfter
 }
 
-// refuseAfter leaves the last level time to take effect.
+// refuseAfter leaves the node time for its last level to take effect.
 const refuseAfter = time.Second
 
 // worstLocked blames Redis only if the node itself is far less behind: a node that is short of CPU also reads replies late.

@@ -12,6 +12,7 @@ import "time"
 // time. A fall of the traffic ends a hold.
 type ladder struct {
 	stay
+	lag    time.Duration // as of the last move
 	rungs  [highestHeld + 1]rung
 	called [highestHeld + 1]time.Duration // how long the lag has called for each level, or a higher one
 }
@@ -19,7 +20,7 @@ type ladder struct {
 // stay is the time since the last step.
 type stay struct {
 	level              int
-	descended, inSurge bool // the step went down, or up under a severe lag
+	descended, bySurge bool // the step went down, or a surge forced it
 	stayed             time.Duration
 	busyTill           time.Duration // when the messages were last as many as usual at this level
 }
@@ -33,8 +34,10 @@ type rung struct {
 }
 
 const (
-	// A stall ends within longestStall, and seldom raises the lag to severeLag.
-	longestStall, severeLag = 1750 * ms, 100 * ms
+	// stallLasts is how long a stall raises the lag at most.
+	stallLasts = 1750 * ms
+	// A lag that still grows beyond severeLag after surgeAfter is a surge. Each slower pace then has surgeStep to stop that.
+	severeLag, surgeAfter, surgeStep = 100 * ms, 600 * ms, 300 * ms
 
 	trial = 1500 * ms
 	// obeyedAfter is when pages have taken up a new pace.
@@ -63,24 +66,25 @@ func (l *ladder) move(wanted int, lag, elapsed time.Duration) {
 	for l.level > wanted && l.rungs[l.level].holdLeft <= 0 {
 		l.stepDown()
 	}
+	l.lag = lag
 }
 
 // patience returns how long a lag must call for the next level. The first level slows nobody, and a lag just after a step
-// down is likelier due to that step than to a stall. A severe lag that a slower pace has not mended is no stall either.
+// down is likelier due to that step than to a stall.
 func (l *ladder) patience(lag time.Duration) time.Duration {
 	switch {
 	case l.level == 0, l.descended && l.stayed < obeyedAfter:
 		return 0
-	case lag < severeLag:
-		return longestStall
-	case l.inSurge:
-		return 300 * ms
+	case lag < max(severeLag, l.lag):
+		return stallLasts
+	case l.bySurge:
+		return surgeStep
 	}
-	return 600 * ms
+	return surgeAfter
 }
 
 func (l *ladder) stepUp(lag time.Duration) {
-	l.stay = stay{level: l.level + 1, inSurge: lag >= severeLag}
+	l.stay = stay{level: l.level + 1, bySurge: lag >= severeLag}
 	if r := &l.rungs[l.level]; r.trialLeft > 0 {
 		r.wrongSteps = min(r.wrongSteps+1, len(holds)-1)
 		r.holdLeft = holds[r.wrongSteps]
@@ -103,7 +107,7 @@ func (l *ladder) stepDown() {
 	l.stay = stay{level: l.level - 1, descended: true}
 }
 
-// noteRate ends a hold if the messages have fallen to half of what they were at its level, for longer than in a stall.
+// noteRate ends a hold if the messages have fallen to half of what they were at its level, for three windows. A stall can halve one.
 func (l *ladder) noteRate(rate float64) {
 	switch r := &l.rungs[l.level]; {
 	case l.stayed < obeyedAfter:

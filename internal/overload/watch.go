@@ -43,7 +43,8 @@ func (g *Gauge) Idle() bool {
 func (g *Gauge) Watch(ctx context.Context, log *slog.Logger) {
 	wait := g.Probe
 	if wait == nil {
-		p := newProbe()
+		var p probe
+		p.from, p.to, _ = os.Pipe() // without a pipe, wait measures Go's own queue
 		defer p.close()
 		wait = p.wait
 	}
@@ -95,11 +96,6 @@ const timerSlack = 1200 * time.Microsecond
 // probe is a pipe that stands in for a socket. A timer alone would not show the lag: Go runs a timer's goroutine ahead
 // of the others, while unread sockets queue in the kernel.
 type probe struct{ from, to *os.File }
-
-func newProbe() probe {
-	from, to, _ := os.Pipe() // without a pipe, wait measures Go's own queue
-	return probe{from, to}
-}
 
 func (p probe) close() {
 	_ = p.from.Close()

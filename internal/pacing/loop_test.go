@@ -107,7 +107,8 @@ func TestCrowdsAndDistanceDoNotRaiseTheLevel(t *testing.T) {
 	}
 }
 
-func TestSurgeAroundATrialRefusesNobody(t *testing.T) {
+// A surge that meets a trial's quick pace can leave the node seconds behind. It then rightly refuses until it has caught up.
+func TestSurgeAroundATrialRefusesOnlyOnANodeFarBehind(t *testing.T) {
 	for _, surge := range []time.Duration{3 * ms, 4800 * µs} {
 		for _, later := range []time.Duration{0, 100 * ms, 300 * ms, time.Second} {
 			inWorld(t, 10, 4, 1200*µs, 0, func(w *world) {
@@ -119,17 +120,24 @@ func TestSurgeAroundATrialRefusesNobody(t *testing.T) {
 				}
 				time.Sleep(later)
 				w.locked(func() { w.cost = surge })
+				var worst time.Duration
+				for range 100 {
+					time.Sleep(100 * ms)
+					if worst = max(worst, w.backlog()); w.load.Refuses() && (worst < time.Second || later == time.Second) {
+						t.Fatalf("at %v a move, from %v after a trial began, a node refuses that was at most %v behind", surge, later, worst)
+					}
+				}
 				if s := w.watch(10 * time.Second); s.refused {
-					t.Errorf("at %v a move, from %v after a trial began: %+v", surge, later, s)
+					t.Errorf("at %v a move, from %v after a trial began, the node goes on refusing: %+v", surge, later, s)
 				}
 			})
 		}
 	}
 }
 
-// The load steps from two thirds of what the node can do unpaced to at most a third more than that.
+// The load steps from two thirds of what the node can do unpaced to nearly one and a half times that.
 func TestLoadThatALittleMergingMastersRaisesNoAlarm(t *testing.T) {
-	for _, cost := range []time.Duration{800 * µs, 850 * µs, 900 * µs, ms} {
+	for _, cost := range []time.Duration{800 * µs, 900 * µs, ms, 1100 * µs} {
 		inWorld(t, 10, 4, 500*µs, 0, func(w *world) {
 			time.Sleep(5 * time.Second)
 			w.locked(func() { w.cost = cost })
