@@ -27,6 +27,9 @@ func (c *Cursors) Note(session string, f protocol.Frame) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.advanceLocked()
+	if c.moving == nil {
+		c.moving = map[string]struct{}{}
+	}
 	c.moving[session] = struct{}{}
 }
 
@@ -47,6 +50,6 @@ func (c *Cursors) advanceLocked() {
 	if over < cursorWindow {
 		c.before = len(c.moving)
 	}
-	c.moving = map[string]struct{}{}
+	clear(c.moving)
 	c.ends = time.Now().Add(cursorWindow)
 }

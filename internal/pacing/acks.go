@@ -53,7 +53,10 @@ func (o *pendingAcks) take(last []byte) [][]byte {
 	if at < 0 {
 		return nil
 	}
-	ids := slices.Concat(o.groups[:at+1]...)
+	ids := o.groups[0]
+	if at > 0 {
+		ids = slices.Concat(o.groups[:at+1]...)
+	}
 	o.groups = slices.Delete(o.groups, 0, at+1)
 	o.count.Add(-int32(len(ids)))
 	return ids[:len(ids)-1]
