@@ -1,5 +1,5 @@
 // Package envelope reads the leading members of a message that a room has built. It relies on the order in which package
-// protocol writes them, so it parses no patch. Nothing else looks into the text of Weft's own messages on their way out.
+// protocol writes them, so it parses no patch.
 package envelope
 
 import (

@@ -18,9 +18,6 @@ type report struct {
 	// closed is when an end was last logged. If overloads come and go, their ends are held back and not their warnings, so
 	// that the log never calls an overloaded node well.
 	closed time.Time
-
-	distant       time.Duration // how long Redis has been far away
-	warnedDistant time.Time
 }
 
 const (
@@ -29,11 +26,7 @@ const (
 	// overAfter is how long a lasting overload is reported afterwards. It covers the ladder's trials of a lower level.
 	overAfter = 2 * trial
 	warnEvery = time.Minute
-	// farAway is the round trip from which Redis's distance is worth a warning.
-	farAway = 20 * ms
 )
-
-const distantWarning = "Redis is far away, and every edit waits for it; run it in the same region as the nodes"
 
 var warnings = map[Cause]string{
 	Node:  "overloaded: this node is short of CPU, so cursors move less often; give it more CPU, or add nodes",
@@ -49,16 +42,12 @@ func (g *Gauge) Overloaded() Cause {
 
 // review brings the report up to date. elapsed is the time since the last review.
 func (g *Gauge) review(elapsed time.Duration, log *slog.Logger) {
-	level, distance := g.Level(), g.Distance()
+	level := g.Level()
 	g.mu.Lock()
 	cause, lag := g.worstLocked()
 	warn, ended := g.report.update(level.Overloaded, cause, elapsed)
 	cause = g.report.cause
-	distant := g.report.updateDistant(distance >= farAway && !level.Overloaded, elapsed)
 	g.mu.Unlock()
-	if distant {
-		log.Warn(distantWarning, "lag", distance.Round(time.Millisecond))
-	}
 	if warn {
 		lag = max(lag, level.from) // the level may have removed the lag that called for it
 		log.Warn(warnings[cause], "reason", cause, "lag", lag.Round(time.Millisecond), "refusing_sockets", g.Refuses())
@@ -66,19 +55,6 @@ func (g *Gauge) review(elapsed time.Duration, log *slog.Logger) {
 	if ended {
 		log.Info("the overload is over")
 	}
-}
-
-// updateDistant reports whether to warn of Redis's distance. That takes longer than a pause of Redis is remembered.
-func (r *report) updateDistant(isDistant bool, elapsed time.Duration) (warn bool) {
-	r.distant += elapsed
-	if !isDistant {
-		r.distant = 0
-	}
-	if r.distant <= redisMemory+2*window || time.Since(r.warnedDistant) < time.Hour {
-		return false
-	}
-	r.warnedDistant = time.Now()
-	return true
 }
 
 func (r *report) update(overloaded bool, cause Cause, elapsed time.Duration) (warn, ended bool) {
@@ -123,4 +99,26 @@ func (r *report) weigh(cause Cause, elapsed time.Duration) Cause {
 		return Redis
 	}
 	return Node
+}
+
+// farAway is the round trip from which Redis's distance is worth a warning.
+const farAway = 20 * ms
+
+// distanceReport tells the operator of a distant Redis, which is no overload.
+type distanceReport struct {
+	lasted time.Duration
+	warned time.Time
+}
+
+// review warns once the distance has lasted longer than a pause of Redis is remembered.
+func (r *distanceReport) review(g *Gauge, elapsed time.Duration, log *slog.Logger) {
+	distance := g.Distance()
+	r.lasted += elapsed
+	if distance < farAway || g.Level().Overloaded {
+		r.lasted = 0
+	}
+	if r.lasted > redisMemory+2*window && time.Since(r.warned) >= time.Hour {
+		r.warned = time.Now()
+		log.Warn("Redis is far away, and every edit waits for it; run it in the same region as the nodes", "lag", distance.Round(ms))
+	}
 }

@@ -49,6 +49,7 @@ func (g *Gauge) Watch(ctx context.Context, log *slog.Logger) {
 		wait = p.wait
 	}
 	defer g.reset()
+	var distance distanceReport
 	for ctx.Err() == nil {
 		began, before := time.Now(), g.messages.Load()
 		if g.Idle() {
@@ -59,6 +60,7 @@ func (g *Gauge) Watch(ctx context.Context, log *slog.Logger) {
 		}
 		g.endWindow(float64(g.messages.Load()-before) / max(window, time.Since(began)).Seconds())
 		g.review(time.Since(began), log)
+		distance.review(g, time.Since(began), log)
 	}
 }
 

@@ -2,6 +2,7 @@ package pacing
 
 import (
 	"bytes"
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -116,7 +117,10 @@ func (p *Pacer) intervalFor(s Session) time.Duration {
 	if far, ok := s.(remote); ok && far.Unanswered() > slowAnswer && far.Unanswered() > slowAnswer+2*p.Load.Distance() {
 		return overload.SlowestPresence
 	}
-	return p.pace(s).presence
+	if d := p.pace(s).presence; d > quickest {
+		return d
+	}
+	return 0 // both clients keep that pace by themselves
 }
 
 // setInterval begins a new pace at a random point of its interval, unless the session has paused. Otherwise all sessions
@@ -207,7 +211,7 @@ func (p *Pacer) TellPace(s Session) {
 		return
 	}
 	p.lookedAt = time.Now()
-	if now := p.pace(s); now != p.told {
+	if now := p.pace(s); now != cmp.Or(p.told, pace{quickest, quickest}) { // the module starts at the quickest
 		p.told = now
 		p.Socket.Send(now.frame().AsSoft())
 	}

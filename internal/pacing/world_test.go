@@ -83,7 +83,11 @@ func (w *world) stallOften() {
 }
 
 func (w *world) stall(d time.Duration) {
-	w.locked(func() { w.busyTill = time.Now().Add(max(0, time.Until(w.busyTill)) + d) })
+	w.locked(func() { w.workLocked(d) })
+}
+
+func (w *world) workLocked(d time.Duration) {
+	w.busyTill = time.Now().Add(max(0, time.Until(w.busyTill)) + d)
 }
 
 func (w *world) close() {
@@ -185,7 +189,7 @@ func (p *page) Receive(text []byte) {
 	_, id, _ := strings.Cut(string(text), `"messageId":`)
 	id, _, _ = strings.Cut(id, ",")
 	p.locked(func() {
-		p.busyTill = time.Now().Add(max(0, time.Until(p.busyTill)) + p.cost)
+		p.workLocked(p.cost)
 		p.passed = append(p.passed, time.Now())
 		p.unacked = append(p.unacked, time.Now())
 		p.unsent = append(p.unsent, func() {
