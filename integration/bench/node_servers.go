@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/integration/local"
 )
 
-// server is a side of the comparison. Both sides have a data directory: Weft with its defaults, and the published
-// server with a save every 2 s. Both accept tokens signed with the same secret.
+// server is a side of the comparison. Both sides have a data directory and their default interval between saves, and
+// accept tokens signed with the same secret.
 type server struct {
 	name string
 	weft string   // the program; empty for the published server
@@ -62,7 +62,7 @@ func (s server) start(t *trial, data string) *local.Node {
 func (s server) newNode(t *trial, data string) (node *local.Node) {
 	var err error
 	if s.weft == "" {
-		node, err = local.NewPublished(t.published, data, "--save-ms", "2000")
+		node, err = local.NewPublished(t.published, data, "--save-ms", "10000")
 	} else {
 		node, err = local.NewSingle(s.weft, data, s.args...)
 	}
