@@ -25,7 +25,7 @@ type Edit struct {
 // components from the list, because a client would let such an update undo the deletion. It returns false if a
 // delta is rejected, in which case the document must be rolled back; see [Document.MayExceed].
 func (d *Document) Commit(e *Edit) bool {
-	before, first := d.timestamp, d.Len()
+	before, first, pages := d.timestamp, d.Len(), len(d.pages)
 	d.noteWriteTime(e.Now, e.TombstoneTTL)
 	d.timestamp, d.updatedDead, d.updatedUnknown = d.Next(), false, false
 	d.Journal.beginChange()
@@ -43,6 +43,7 @@ func (d *Document) Commit(e *Edit) bool {
 	}
 	d.changed = e.Now
 	d.undelete()
+	d.packNewPages(pages)
 	d.packNextPage()
 	return true
 }

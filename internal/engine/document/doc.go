@@ -11,7 +11,7 @@
 //	pagecodec.go                           the binary pages that a cluster stores
 //	commit.go, savepoint.go                applying patches, and rolling them back
 //	lifecycle.go                           importing, deleting and erasing a whole room
-//	index.go, authorship.go                entities, the links between them, and their authors
+//	index.go, links.go, authorship.go      entities, the links between them, and their authors
 //	components.go, part.go                 selecting and encoding components for a client
 //	aging.go                               which tombstones a new client does not need
 //	snapshot.go, record.go, handle.go      the public view, and the stored JSON

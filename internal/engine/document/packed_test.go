@@ -122,12 +122,14 @@ func countPacked(d *Document) (n int) {
 const shapes = 1600
 
 // drawShapes commits one edit that writes every step-th shape.
-func drawShapes(t testing.TB, d *Document, step int) {
+func drawShapes(t testing.TB, d *Document, step int) { d.Commit(&Edit{Patches: shapePatches(t, step)}) }
+
+func shapePatches(t testing.TB, step int) *protocol.List {
 	var entries []string
 	for i := 0; i < shapes; i += step {
 		entries = append(entries, fmt.Sprintf(`"%036d/block":{"_exists":true,"tag":"shape","position":[%d.125,7],"size":[100,80],"text":"%0120d","rank":"a%d"}`, i, i, i, i))
 	}
-	d.Commit(&Edit{Patches: enginetest.Patches(t, "{"+strings.Join(entries, ",")+"}")})
+	return enginetest.Patches(t, "{"+strings.Join(entries, ",")+"}")
 }
 
 // typeOn commits n edits to one component.
@@ -138,9 +140,34 @@ func typeOn(t testing.TB, d *Document, n int) {
 	}
 }
 
+func TestAPasteIsPackedAtOnce(t *testing.T) {
+	d := New()
+	typeOn(t, d, 1)
+	drawShapes(t, d, 1)
+	if n, want := countPacked(d), shapes-pageLen; n != want { // it shares its first page, and does not fill its last
+		t.Errorf("%d components are packed, want %d", n, want)
+	}
+	recount(t, d)
+}
+
+func TestARolledBackPasteLeavesNoTrace(t *testing.T) {
+	d := New()
+	typeOn(t, d, 1)
+	memory := d.ResidentMemory()
+	savepoint := d.Savepoint()
+	drawShapes(t, d, 1)
+	savepoint.Rollback()
+	savepoint.Release()
+	if d.Len() != 1 || d.ResidentMemory() != memory {
+		t.Errorf("%d components take %d bytes, want 1 and %d", d.Len(), d.ResidentMemory(), memory)
+	}
+	recount(t, d)
+}
+
 func TestPagesArePackedOnceTheyAreIdle(t *testing.T) {
 	d := New()
 	drawShapes(t, d, 1)
+	drawShapes(t, d, 1) // an edit unpacks them
 	typeOn(t, d, repackAfter-1)
 	if n := countPacked(d); n != 0 {
 		t.Errorf("%d components are packed right after their change", n)
@@ -166,7 +193,8 @@ func TestResidentMemoryCoversTheHeap(t *testing.T) {
 		"loaded":       func(*Document) {},
 		"half edited":  func(d *Document) { drawShapes(t, d, 2) },
 		"packed again": func(d *Document) { drawShapes(t, d, 2); typeOn(t, d, repackAfter+len(d.pages)) },
-		"never packed": func(d *Document) { *d = *New(); drawShapes(t, d, 1) },
+		"pasted":       func(d *Document) { *d = *New(); drawShapes(t, d, 1) },
+		"never packed": func(d *Document) { *d = *New(); d.Apply(shapePatches(t, 1), 1) },
 		"deleted":      func(d *Document) { d.Delete(false, 1, 1) },
 	} {
 		before, counted := heap(), 0

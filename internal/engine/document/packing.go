@@ -33,6 +33,13 @@ func (d *Document) packAll() {
 	}
 }
 
+// packNewPages packs the pages that one change has both added and filled, as a paste or a template does. They begin at first.
+func (d *Document) packNewPages(first int) {
+	for i := first; i < d.Len()/pageLen; i++ {
+		d.packPage(i)
+	}
+}
+
 // packNextPage looks at one page, and packs it unless it has recently changed. So each change pays for at most one page.
 func (d *Document) packNextPage() {
 	if d.nextToPack++; d.nextToPack >= len(d.pages) {
