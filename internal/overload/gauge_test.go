@@ -147,7 +147,7 @@ func TestEditsWaitLongOnlyWhileTheNodeLags(t *testing.T) {
 		for range 20 {
 			n.run(3*time.Second, 200*ms, ms)
 			n.run(time.Second, 0, ms)
-			if now := n.Level(); now.Batch > 32*ms || now.Gather > ms {
+			if now := n.Level(); now.Batch > 12*ms || now.Gather > ms {
 				t.Fatalf("a node without lag holds edits: %+v", now)
 			}
 		}

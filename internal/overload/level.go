@@ -41,7 +41,7 @@ var idleLevel = levelFor(0, 0)
 // current lag instead, so that they end with it.
 func levelFor(smoothed, current time.Duration) Level {
 	l := Level{
-		Batch:         ramp(smoothed, batchLag, mergeLag, 32*ms),
+		Batch:         ramp(smoothed, batchLag, mergeLag, 12*ms),
 		BatchPresence: 8*ms + ramp(smoothed, busyLag/2, busyLag, 8*ms),
 		Overloaded:    smoothed >= overloadLag,
 	}

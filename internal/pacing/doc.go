@@ -17,8 +17,8 @@
 //	in its room        a gesture's step    250 ms       250 ms
 //	Pacer              a move              none         400 ms    the same pace for a client that ignores it; also
 //	                                                              while a room's owner or its Redis does not answer
-//	edge.appender,     presence            8 ms         96 ms     one round trip to Redis, and one write to each link,
-//	in a cluster       an edit             none         96 ms     serve many messages
+//	edge.appender,     presence            8 ms         76 ms     one round trip to Redis, and one write to each link,
+//	in a cluster       an edit             none         76 ms     serve many messages
 //	owner.readers,     an entry that was   100 ms       400 ms    rare; a node that is behind would otherwise read
 //	in a cluster       not forwarded                              entries that are still on their way
 //	wsconn.gatherer    presence            --gather     150 ms    one write to a socket serves many messages; --gather
