@@ -34,7 +34,7 @@ func TestLastNodeStaysWithinItsMemory(t *testing.T) {
 	weft, err := program.Weft(t.TempDir())
 	must(t, err)
 	program.Need(t, "redis-server")
-	var launchers [5][]string
+	var launchers [6][]string
 	for n := range launchers {
 		launchers[n] = limitMemory(t, container)
 	}
@@ -114,8 +114,11 @@ func TestLastNodeStaysWithinItsMemory(t *testing.T) {
 	served := slices.DeleteFunc(slices.Clone(pages), func(p *page) bool { return p.node.Load() == nil })
 	inherited := slices.DeleteFunc(slices.Clone(served), func(p *page) bool { return ownedBefore[p] })
 	t.Logf("the last node serves %d of %d pages, %d of them in rooms that it has inherited", len(served), len(pages), len(inherited))
-	if len(inherited) < len(pages)/20 || len(served) < len(pages)/3 || len(served) == len(pages) {
-		t.Error("it should serve its own rooms and some of the others', and refuse the rest")
+	if len(inherited) < len(pages)/20 {
+		t.Error("it should serve some of the dead nodes' rooms")
+	}
+	if len(served) < len(pages)/3 || len(served) == len(pages) {
+		t.Error("it should serve a third of the pages or more, and refuse some")
 	}
 	await("the pages in inherited rooms to edit", progress(inherited, 2, func(p *page) int64 { return p.acks.Load() }))
 	if slices.ContainsFunc(staying, func(p *page) bool { return p.closes.Load() > 0 }) {
@@ -127,8 +130,8 @@ func TestLastNodeStaysWithinItsMemory(t *testing.T) {
 		t.Errorf("the doctor and the log should say that memory is full:\n%s\n%s", doctor, last.Log.Tail(20))
 	}
 
-	start(3, 4)
-	balancer.Store(&[]*local.Node{last, nodes[3], nodes[4]})
+	start(3, 4, 5) // of only three nodes, the one with the most rooms would be full
+	balancer.Store(&[]*local.Node{last, nodes[3], nodes[4], nodes[5]})
 	await("all pages to be back", progress(pages, 3, func(p *page) int64 { return p.acks.Load() }))
 	closePages()
 	running.Wait()
@@ -188,15 +191,7 @@ func documentBytes(t *testing.T, nodes ...*local.Node) float64 {
 
 func getJSON(t *testing.T, n *local.Node, path string, into any) {
 	t.Helper()
-	var (
-		status int
-		body   string
-		err    error
-	)
-	poll.Until(t, "a node to have the memory for "+path, func() bool { // rooms whose pages have just left may still fill it
-		status, body, err = program.Get(t.Context(), "http://"+n.Admin+"/v1/rooms/"+path)
-		return status != http.StatusServiceUnavailable
-	})
+	status, body, err := program.Get(t.Context(), "http://"+n.Admin+"/v1/rooms/"+path)
 	if err != nil || status != http.StatusOK {
 		t.Fatalf("%s: %d %.200s %v", path, status, body, err)
 	}
