@@ -2,9 +2,9 @@ package document
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"slices"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
@@ -29,6 +29,12 @@ type link struct {
 	previous uint32 // the number of the entity's link before this one, or 0
 }
 
+// entityHash is cryptographic because clients choose the entities. Many with the same hash would make every search slow.
+func entityHash(entity string) uint64 {
+	sum := sha256.Sum256([]byte(entity))
+	return binary.LittleEndian.Uint64(sum[:])
+}
+
 func (x *linkIndex) add(d *Document, entity string, at uint32, field string) {
 	name, known := x.numbers[field]
 	if !known {
@@ -36,12 +42,12 @@ func (x *linkIndex) add(d *Document, entity string, at uint32, field string) {
 		name = uint32(len(x.names))
 		x.names, x.numbers[field] = append(x.names, field), name
 	}
-	hash := xxhash.Sum64String(entity)
+	hash := entityHash(entity)
 	x.links = append(x.links, link{at: at, name: name, previous: x.latest[hash]})
 	x.latest[hash] = uint32(len(x.links))
 }
 
-func (x *linkIndex) latestTo(entity string) uint32 { return x.latest[xxhash.Sum64String(entity)] }
+func (x *linkIndex) latestTo(entity string) uint32 { return x.latest[entityHash(entity)] }
 
 func indexLinks(d *Document) *linkIndex {
 	x := d.links
