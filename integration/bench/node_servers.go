@@ -20,6 +20,9 @@ type server struct {
 	args []string // for `weft serve`
 }
 
+// publishedSaveInterval is the default of the published server.
+const publishedSaveInterval = 10 * time.Second
+
 // secret signs the client tokens for both servers. It grants access to nothing else.
 const (
 	secret         = "weft-bench-weft-bench-weft-bench"
@@ -62,7 +65,7 @@ func (s server) start(t *trial, data string) *local.Node {
 func (s server) newNode(t *trial, data string) (node *local.Node) {
 	var err error
 	if s.weft == "" {
-		node, err = local.NewPublished(t.published, data, "--save-ms", "10000")
+		node, err = local.NewPublished(t.published, data, "--save-ms", fmt.Sprint(publishedSaveInterval.Milliseconds()))
 	} else {
 		node, err = local.NewSingle(s.weft, data, s.args...)
 	}

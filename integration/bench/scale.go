@@ -31,7 +31,6 @@ type scalePart struct {
 var scaleParts = []scalePart{
 	{name: "core", measure: measureCore, compares: true},
 	{name: "nodes", measure: measureNodes, hasQuotas: true, compares: true},
-	{name: "single", measure: measureSingle, hasQuotas: true},
 	{name: "redis", measure: measureRedis, hasQuotas: true},
 	{name: "kill", measure: measureKill, hasQuotas: true},
 	{name: "restarts", measure: measureRestarts, hasQuotas: true},
@@ -126,6 +125,9 @@ func checkPaths(o *options) error {
 		if _, err := exec.LookPath(o.against); err != nil {
 			return fmt.Errorf("--against: %w; %s", err, hint)
 		}
+	}
+	if _, err := os.Stat(o.published); err != nil && o.selects("core") && isChosen(o.sides, "published") {
+		return fmt.Errorf("--published: %w; %s", err, hint)
 	}
 	if _, err := os.Stat(filepath.Dir(o.chart)); err != nil {
 		return fmt.Errorf("--chart: %w; %s", err, hint)

@@ -97,12 +97,6 @@ func measureNodes(r *rig) {
 	}
 }
 
-func measureSingle(r *rig) {
-	all := r.findLimits(r.withEachBuild(r.single()), r.single().typicalLimit(), nil)
-	printLimits("The users that a node holds without a cluster", all)
-	printBuildRatios("users", all, limit.users)
-}
-
 // measureRedis takes the nodes' quota away, and gives Redis one that makes it the limit.
 func measureRedis(r *rig) {
 	one := setup{nodes: 3, redisQuota: r.redisQuota}

@@ -61,17 +61,15 @@ func (s setup) interference(l limit) string {
 	return l.interference()
 }
 
-// typicalLimit is where the very first search starts. Under a quota, it is the users of a slow core.
+// typicalLimit is where the very first search starts, in users for each core.
 func (s setup) typicalLimit() float64 {
-	const ofSingle, ofNode, ofRedis = 320, 140, 1200
+	const ofNode, ofRedis = 200, 2400
 	const ofWholeCore, ofSingleOnWholeCore = 500, 850
 	switch {
 	case s.hasOwnCore && s.isSingle:
 		return ofSingleOnWholeCore
 	case s.hasOwnCore:
 		return ofWholeCore
-	case s.isSingle:
-		return ofSingle * s.quota
 	case s.redisQuota != noQuota:
 		return ofRedis * s.redisQuota * float64(max(1, s.masters))
 	}

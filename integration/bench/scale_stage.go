@@ -114,6 +114,10 @@ func (r *rig) onStage(round int, s setup, measure func(*stage)) {
 
 func (s *stage) startServers(groups *cgroups, args []string) {
 	prepare := func(p *local.Program) { s.confine(groups, p) }
+	if s.setup.isSingle && s.setup.hasOwnCore {
+		// By default, a node saves a minute after a change, and so most steps would have no save.
+		args = append(args, "--save-interval", s.stepLength().String())
+	}
 	if !s.setup.isCluster() {
 		node := server{name: "node", weft: s.setup.build.weft, args: args}.newNode(s.trial, s.tempDir())
 		prepare(&node.Program)
@@ -176,12 +180,15 @@ func (s *stage) fill(users, idlePages int) (rooms []string) {
 	s.check(s.setQuotas(false))
 	rooms, err := s.crowd.Fill(users, idlePages)
 	s.check(err)
-	if !s.setup.isPublished { // it saves within paceDelay
+	if len(rooms) == 0 {
+		return nil
+	}
+	if s.setup.isPublished {
+		s.sleep(publishedSaveInterval)
+	} else {
 		s.parallel(len(rooms), 16, func(n int) { s.save(rooms[n]) })
 	}
-	if len(rooms) > 0 {
-		s.progress("uploaded %s", plural(len(rooms), "board"))
-	}
+	s.progress("uploaded %s", plural(len(rooms), "board"))
 	return rooms
 }
 
