@@ -88,7 +88,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The archive went back in time. Pages resend the edits that they have; repeat the erasures, deletions and bans made since.'
+          summary: 'The archive went back in time. Clients resend the edits that they have; repeat the erasures, deletions and bans made since.'
           runbook_url: 'https://github.com/weftsync/weft/blob/main/docs/alerts.md#weftarchivewentback'
       - alert: WeftHistoryMismatch
         expr: sum by (job, instance) (increase(weft_history_mismatches_total{ job="weft" }[1h])) > 0
@@ -107,13 +107,13 @@ groups:
           summary: 'A Weft node is overloaded (cause: {{ $labels.cause }}). Cursors move less often, and new clients may be refused.'
           runbook_url: 'https://github.com/weftsync/weft/blob/main/docs/alerts.md#weftoverloaded'
       - alert: WeftMemoryFull
-        # Refused pages try again only now and then, so the share of time counts.
+        # Refused clients try again only now and then, so the share of time counts.
         expr: max by (job, instance) (avg_over_time(weft_memory_full{ job="weft" }[3m])) > 0.25
         for: 3m
         labels:
           severity: critical
         annotations:
-          summary: 'A Weft node has no memory left for more rooms, so their pages are refused.'
+          summary: 'A Weft node has no memory left for more rooms, so their clients are refused.'
           runbook_url: 'https://github.com/weftsync/weft/blob/main/docs/alerts.md#weftmemoryfull'
       - alert: WeftAcksSlow
         expr: histogram_quantile(0.99, sum by (job, le) (rate(weft_ack_seconds_bucket{ job="weft" }[5m]))) > 1
@@ -172,7 +172,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Pages or backends keep writing what breaks a rule, so edits may be left out: see the label.'
+          summary: 'Clients or backends keep writing what breaks a rule, so edits may be left out: see the label.'
           runbook_url: 'https://github.com/weftsync/weft/blob/main/docs/alerts.md#weftrulesbroken'
       - alert: WeftRoomBroken
         expr: sum by (job, instance) (increase(weft_room_panics_total{ job="weft" }[15m])) > 0

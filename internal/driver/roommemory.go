@@ -164,7 +164,7 @@ func (m *RoomMemory) NoteRefusal(log *slog.Logger, room string) {
 	}
 	m.mu.Unlock()
 	if due {
-		log.Warn(setting.SpellingOf(log).Sprintf("no memory left for more rooms, so their pages are refused; add nodes, or give this node more memory and raise %s", setting.MemoryLimit), "room", room)
+		log.Warn(setting.SpellingOf(log).Sprintf("no memory left for more rooms, so their clients are refused; add nodes, or give this node more memory and raise %s", setting.MemoryLimit), "room", room)
 	}
 }
 

@@ -1,7 +1,7 @@
 # Envoy in front of three Weft nodes: envoy -c envoy.yaml
 # This follows Envoy's API reference. Unlike the other files here, it has not been run.
 #
-# Envoy keeps a socket to a node that hangs for as long as the page sends, and that page saves nothing.
+# Envoy keeps a socket to a node that hangs for as long as the client sends, and that client saves nothing.
 # So have a supervisor restart a node whose /livez has not answered for 30 seconds.
 # Do not set close_connections_on_host_health_failure: a node that drains or is cordoned fails the health check too.
 
@@ -27,7 +27,7 @@ static_resources:
                   virtual_hosts:
                     - name: weft
                       domains: ["*"]
-                      # A node that is overloaded or stopping answers 503, and another node takes the page.
+                      # A node that is overloaded or stopping answers 503, and another node takes the client.
                       retry_policy:
                         retry_on: connect-failure,retriable-status-codes
                         retriable_status_codes: [503]

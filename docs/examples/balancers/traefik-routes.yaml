@@ -6,13 +6,13 @@ http:
       rule: HeaderRegexp(`Upgrade`, `(?i)websocket`)
       middlewares: [another-node]
       service: weft
-    # To retry an upload, Traefik would hold all of it in memory. The page retries it instead.
+    # To retry an upload, Traefik would hold all of it in memory. The client retries it instead.
     files:
       rule: PathPrefix(`/`)
       service: weft
 
   middlewares:
-    # A node that is overloaded or stopping answers 503, and another node takes the page.
+    # A node that is overloaded or stopping answers 503, and another node takes the client.
     another-node:
       retry:
         attempts: 5

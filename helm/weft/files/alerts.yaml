@@ -85,7 +85,7 @@
   labels:
     severity: warning
   annotations:
-    summary: 'The archive went back in time. Pages resend the edits that they have; repeat the erasures, deletions and bans made since.'
+    summary: 'The archive went back in time. Clients resend the edits that they have; repeat the erasures, deletions and bans made since.'
     runbook_url: '{{ .runbook }}#weftarchivewentback'
 - alert: WeftHistoryMismatch
   expr: sum by (namespace, pod) (increase(weft_history_mismatches_total{ {{ .ours }} }[1h])) > 0
@@ -104,13 +104,13 @@
     summary: 'A Weft node is overloaded (cause: {{ "{{ $labels.cause }}" }}). Cursors move less often, and new clients may be refused.'
     runbook_url: '{{ .runbook }}#weftoverloaded'
 - alert: WeftMemoryFull
-  # Refused pages try again only now and then, so the share of time counts.
+  # Refused clients try again only now and then, so the share of time counts.
   expr: max by (namespace, pod) (avg_over_time(weft_memory_full{ {{ .ours }} }[3m])) > 0.25
   for: 3m
   labels:
     severity: critical
   annotations:
-    summary: 'A Weft node has no memory left for more rooms, so their pages are refused.'
+    summary: 'A Weft node has no memory left for more rooms, so their clients are refused.'
     runbook_url: '{{ .runbook }}#weftmemoryfull'
 - alert: WeftAcksSlow
   expr: histogram_quantile(0.99, sum by (namespace, le) (rate(weft_ack_seconds_bucket{ {{ .ours }} }[5m]))) > 1
@@ -169,7 +169,7 @@
   labels:
     severity: warning
   annotations:
-    summary: 'Pages or backends keep writing what breaks a rule, so edits may be left out: see the label.'
+    summary: 'Clients or backends keep writing what breaks a rule, so edits may be left out: see the label.'
     runbook_url: '{{ .runbook }}#weftrulesbroken'
 - alert: WeftRoomBroken
   expr: sum by (namespace, pod) (increase(weft_room_panics_total{ {{ .ours }} }[15m])) > 0

@@ -16,7 +16,7 @@ spec:
     {{- range list "maxConnections" "maxPendingRequests" "maxParallelRequests" "maxParallelRetries" }}
     {{ . }}: {{ include "weft.envoyLimit" $ }}
     {{- end }}
-  # A node that is overloaded or stopping answers 503, and another node takes the page.
+  # A node that is overloaded or stopping answers 503, and another node takes the client.
   retry:
     numRetries: 5
     retryOn:

@@ -26,7 +26,7 @@ func (p program) check() cli.Command {
 		repair, dryRun bool
 	)
 	table := settings.Table{{Settings: []*settings.Setting{
-		{Name: "repair", FlagOnly: true, Kind: settings.Switch(&repair), Default: "false", Usage: "repair each room in one change, which open pages receive and which can be reverted"},
+		{Name: "repair", FlagOnly: true, Kind: settings.Switch(&repair), Default: "false", Usage: "repair each room in one change, which connected clients receive and which can be reverted"},
 		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&dryRun), Default: "false", Usage: "with --repair, change nothing, and list what would be repaired"},
 		jsonSwitch(&r.asJSON, "print the rooms that break the rules, were repaired or have failed as JSON"),
 	}}, r.group()}

@@ -4,5 +4,5 @@ package commands
 // refusals need not show them.
 const (
 	memoryFullLine = "weft_memory_full 1"
-	memoryFullNote = "the node has no memory left for more rooms, so their pages are refused: add nodes, or give it more memory and raise --memory-limit"
+	memoryFullNote = "the node has no memory left for more rooms, so their clients are refused: add nodes, or give it more memory and raise --memory-limit"
 )

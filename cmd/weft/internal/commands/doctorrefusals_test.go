@@ -21,7 +21,7 @@ func TestDoctorNamesWhyPagesAreRefused(t *testing.T) {
 		refused int    // how many of them are refused before the doctor is asked
 		want    []string
 	}{
-		{name: "nothing", admit: true, want: []string{"OK refusals: no page was refused"}},
+		{name: "nothing", admit: true, want: []string{"OK refusals: no client was refused"}},
 		{name: "connections", flags: []string{"--max-connections", "1"}, admit: true, want: []string{"WARNING refusals: every new page is refused", "--max-connections"}},
 		{name: "rate", flags: []string{"--accept-rate", "1"}, admit: true, refused: 1, want: []string{"WARNING refusals", "--accept-rate"}},
 		{name: "origin", flags: []string{"--allowed-origins", "https://other.example"}, refused: 3, want: []string{"WARNING refusals: no page has got in", "--allowed-origins"}},

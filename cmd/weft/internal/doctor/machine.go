@@ -80,7 +80,7 @@ func (c Config) server(ctx context.Context) (all []Finding) {
 // pagesFinding turns the rest of a [PagesNote] into a finding.
 func pagesFinding(text string, level Level) Finding {
 	if text == "ok" {
-		return Finding{Check: "refusals", Text: "no page was refused in the last minute"}
+		return Finding{Check: "refusals", Text: "no client was refused in the last minute"}
 	}
 	if routine, ok := strings.CutSuffix(text, ": ok"); ok {
 		return Finding{Check: "refusals", Text: routine}

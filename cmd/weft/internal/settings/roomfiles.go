@@ -14,7 +14,7 @@ type RoomFiles struct {
 func (f *RoomFiles) settings() []*Setting {
 	return []*Setting{
 		{Name: "files", Kind: Switch(&f.On), Default: "false",
-			Usage: "let pages and backends store files, such as images, in rooms. They are kept in the data folder or the archive, so a cluster needs archive-url. On by default with dev"},
+			Usage: "let clients and backends store files, such as images, in rooms. They are kept in the data folder or the archive, so a cluster needs archive-url. On by default with dev"},
 		{Name: "max-file-bytes", Kind: storedSize(&f.MaxFileBytes, 1<<10, filestore.MaxSize), Default: "64MiB",
 			Usage: "maximum size of a file; a larger one gets 413"},
 		{Name: "max-room-file-bytes", Kind: storedSize(&f.MaxRoomBytes, 1<<10, 1<<50), Default: "2GiB",

@@ -180,7 +180,7 @@ func (o *Server) Table() Table {
 			{Name: "max-sessions-per-room", Kind: Count(&limits.MaxSessions, 1), Default: "10000",
 				Usage: "maximum sockets per room"},
 			{Name: "tombstone-ttl", Kind: Duration(&limits.TombstoneTTL, 0), Default: "0s",
-				Usage: "how long deletions are still sent to clients that are new to a room; 0 means forever. Returning clients always receive them. Set it only if no page uses initialState, or new visitors see deleted parts of that state again"},
+				Usage: "how long deletions are still sent to clients that are new to a room; 0 means forever. Returning clients always receive them. Set it only if no client uses initialState, or new visitors see deleted parts of that state again"},
 			{Name: "max-connections", Kind: Count(&sockets.MaxConnections, 1), Default: "100000",
 				Usage: "maximum total sockets"},
 			{Name: "max-sessions-per-client", Kind: Count(&sockets.MaxSessionsPerClient, 0), Default: "20",
