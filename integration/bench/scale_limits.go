@@ -52,14 +52,16 @@ func (r *rig) findLimits(setups []setup, firstGuess float64, isDone func(series[
 	return all
 }
 
-// findClusterLimits prints the limits of clusters of some sizes, and of the largest with any other build. It notes this
-// build's largest for the parts that follow, unless --limit has given that.
+// findClusterLimits prints the limits of clusters of some sizes, and of the smallest and largest with any other build. It notes
+// this build's largest for the parts that follow, unless --limit has given that.
 func (r *rig) findClusterLimits(sizes []int, builds []build) []series[limit] {
 	setups := collect(sizes, r.cluster)
 	for _, other := range builds[1:] {
-		s := r.cluster(r.largest())
-		s.build = other
-		setups = append(setups, s)
+		for _, nodes := range slices.Compact([]int{sizes[0], r.largest()}) {
+			s := r.cluster(nodes)
+			s.build = other
+			setups = append(setups, s)
+		}
 	}
 	guess := setups[0].typicalLimit()
 	if r.limit != 0 {
@@ -86,14 +88,21 @@ func (r *rig) knownLimit() int {
 
 func measureNodes(r *rig) {
 	all := r.findClusterLimits(r.sizes, r.builds)
-	own := all[:len(r.sizes)]
-	for _, s := range own[1:] {
-		printRatio(fmt.Sprintf("users on %s, to those on %s", s.setup.name(), own[0].setup.name()), s.values(limit.users), own[0].values(limit.users))
-	}
+	own, other := all[:len(r.sizes)], all[len(r.sizes):]
+	printGrowth(own)
+	printGrowth(other)
 	printBuildRatios("users", all, limit.users)
 	if r.chart != "" {
 		r.check(os.WriteFile(r.chart, drawLimits(own), 0o644))
 		r.progress("drew %s", r.chart)
+	}
+}
+
+// printGrowth prints the ratio of each cluster's users to those of the first.
+func printGrowth(clusters []series[limit]) {
+	for n := 1; n < len(clusters); n++ {
+		s, first := clusters[n], clusters[0]
+		printRatio(fmt.Sprintf("users on %v, to those on %s", s.setup, first.setup.name()), s.values(limit.users), first.values(limit.users))
 	}
 }
 
