@@ -126,9 +126,6 @@ func checkPaths(o *options) error {
 			return fmt.Errorf("--against: %w; %s", err, hint)
 		}
 	}
-	if _, err := os.Stat(o.published); err != nil && o.selects("core") && isChosen(o.sides, "published") {
-		return fmt.Errorf("--published: %w; %s", err, hint)
-	}
 	if _, err := os.Stat(filepath.Dir(o.chart)); err != nil {
 		return fmt.Errorf("--chart: %w; %s", err, hint)
 	}
