@@ -42,7 +42,8 @@ function outcomes(all: Effect[], key: string, field: string, start: Moment): unk
   for (const effect of all) {
     const { moment, before, after, reshaped } = effect
     // A revert to another version writes every field, so it also undoes edits that had cancelled each other.
-    const rewritten = reshaped.includes('_version') && effects.length > 0 && moment.undid?.(effects.at(-1)!.moment, key)
+    const migrates = reshaped.includes('_version') && versionOf(moment, key) !== versionOf(moment.parent!, key)
+    const rewritten = migrates && effects.length > 0 && moment.undid?.(effects.at(-1)!.moment, key)
     if (!equal(valueOf(before), valueOf(after)) || (field !== '_exists' && (rewritten || reshaped.includes(field)))) effects.push(effect)
   }
   // results[i] is for the state after i effects.
