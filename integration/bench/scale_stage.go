@@ -219,8 +219,20 @@ func (s *stage) stepLength() time.Duration {
 // resize changes the number of users.
 func (s *stage) resize(users int) {
 	s.fill(users, 0)
+	if s.size == 0 && !s.setup.empty {
+		s.rampUp(users)
+	}
 	s.check(s.crowd.Resize(users))
 	s.size = users
 	s.check(s.setQuotas(true))
 	s.sleep(paceDelay)
+}
+
+// rampUp lets the first users begin one after another, for ten seconds by default. If they began together, a server would save all boards at once.
+func (s *stage) rampUp(users int) {
+	const groups = 50
+	for n := 1; n < groups; n++ {
+		s.check(s.crowd.Resize(users * n / groups))
+		s.sleep(s.duration / groups)
+	}
 }
