@@ -64,7 +64,7 @@ func (s setup) interference(l limit) string {
 // typicalLimit is where the very first search starts, in users for each core.
 func (s setup) typicalLimit() float64 {
 	const ofNode, ofRedis = 200, 2400
-	const ofWholeCore, ofSingleOnWholeCore = 500, 850
+	const ofWholeCore, ofSingleOnWholeCore = 600, 1000
 	switch {
 	case s.hasOwnCore && s.isSingle:
 		return ofSingleOnWholeCore
