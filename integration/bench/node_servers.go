@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/integration/local"
 )
 
-// server is a side of the comparison. Both sides have a data directory and their default interval between saves, and
-// accept tokens signed with the same secret.
+// server is a side of the comparison. Both sides have a data directory, and accept tokens signed with the same secret.
+// Unless args say otherwise, each saves at its default interval.
 type server struct {
 	name string
 	weft string   // the program; empty for the published server

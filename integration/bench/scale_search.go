@@ -61,7 +61,7 @@ func (s setup) interference(l limit) string {
 	return l.interference()
 }
 
-// typicalLimit is where the very first search starts, in users for each core.
+// typicalLimit is where the very first search starts. Its constants are users for each core.
 func (s setup) typicalLimit() float64 {
 	const ofNode, ofRedis = 200, 2400
 	const ofWholeCore, ofSingleOnWholeCore = 600, 1000

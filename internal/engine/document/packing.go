@@ -40,7 +40,7 @@ func (d *Document) packNewPages(first int) {
 	}
 }
 
-// packNextPage looks at one page, and packs it unless it has recently changed. So each change pays for at most one page.
+// packNextPage looks at one page, and packs it unless it has recently changed. So each change pays for at most one older page.
 func (d *Document) packNextPage() {
 	if d.nextToPack++; d.nextToPack >= len(d.pages) {
 		d.nextToPack = 0
