@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,7 +19,6 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/weftsync/weft"
-	"github.com/weftsync/weft/cluster"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
@@ -183,26 +181,11 @@ func TestCloseWaitsForAStorageThatIsUnavailable(t *testing.T) {
 	}
 }
 
-// drainLatestNode ends the handovers in a cluster of two. The drained node still takes a backend's requests.
-func drainLatestNode(t *testing.T, first *cluster.Node) {
-	t.Helper()
-	nodes, err := first.Nodes(t.Context())
-	must(t, err)
-	latest := slices.MaxFunc(nodes, func(a, b room.NodeInfo) int { return a.StartedAt.Compare(b.StartedAt) })
-	poll.Until(t, "the node to be drained", func() bool {
-		info, err := first.SetNodeState(t.Context(), latest.ID, room.NodeDrained)
-		return err == nil && info.State == room.NodeDrained
-	})
-}
-
 func TestBoardThatIsGoneIsDropped(t *testing.T) {
 	t.Parallel() // a room stays in Redis for ten seconds
 	singleAndCluster(t, func(t *testing.T, start func(weft.Config) (a, b *wefttest.Server)) {
 		boards, photos, dir := new(faultyTable), new(archivetest.Memory), t.TempDir()
 		a, b := start(weft.Config{Storage: boards, DataDir: dir, FileBackend: photos})
-		if a != b { // after a handover, a room that is gone would be loaded anew, as an empty one
-			drainLatestNode(t, a.Rooms().(*cluster.Node))
-		}
 		pages := map[string]*wefttest.Page{}
 		for _, id := range []string{"board", "erased"} {
 			pages[id] = a.Join(id, "ada")

@@ -42,8 +42,9 @@ func (x *loadAttempt) run() {
 	l := x.loader
 	a := x.result
 	c, err := l.load(a.room, loadHooks{
-		reserve: x.reserveWithSlot,
-		failed:  x.freeMemory, // other loads can use the memory until Redis is back
+		reserve:     x.reserveWithSlot,
+		failed:      x.freeMemory, // other loads can use the memory until Redis is back
+		reopensGone: !a.takeover,
 		// A read from the archive needs no slot, since it mostly waits.
 		thaw: func() (*checkpoint.Checkpoint, *checkpoint.Stored, error) {
 			return x.unlessCanceled(l.archive.Thaw(a.round, a.room, a.before, x.reserve))

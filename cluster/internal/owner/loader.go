@@ -48,9 +48,10 @@ type arrival struct {
 	item *replog.Item
 	text []byte
 
-	before  replog.PartitionCheckpoint // the partition before the room was awaited
-	ticket  *loadTicket                // the load's place in the loadQueue
-	replica *replog.RoomReplica        // the loaded room
+	before   replog.PartitionCheckpoint // the partition before the room was awaited
+	takeover bool                       // the load began before the partition was served
+	ticket   *loadTicket                // the load's place in the loadQueue
+	replica  *replog.RoomReplica        // the loaded room
 }
 
 // maxWaiting is how many bytes may be queued for a partition's awaited rooms. Beyond that the whole
@@ -85,7 +86,8 @@ func (l *loader) startJobs(names []string) {
 			t.waiting = max(t.waiting, replog.JoinWaits)
 		}
 		l.tickets[name] = t
-		l.readInBackground(arrival{room: name, ticket: t, memory: memory, before: l.replica.Before(name)}, l.loadRoom)
+		a := arrival{room: name, ticket: t, memory: memory, before: l.replica.Before(name), takeover: l.phase() < serving}
+		l.readInBackground(a, l.loadRoom)
 	}
 }
 

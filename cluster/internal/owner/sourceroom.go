@@ -21,6 +21,9 @@ func (s *source) Load(name string) (*replog.RoomCheckpoint, error) {
 type loadHooks struct {
 	reserve func(stored int) error // see [checkpoint.Store.LoadAfter]
 	failed  func()                 // called after each attempt that fails
+	// reopensGone means that a room that is gone is thawed, since its row may be back. A takeover leaves it deleted:
+	// nobody has asked for it, and the entries that are replayed are those of the old room.
+	reopensGone bool
 	// thaw is called if the archive decides what the room is. It stores the checkpoint that it returns.
 	thaw func() (*checkpoint.Checkpoint, *checkpoint.Stored, error)
 	// replace is called if a corrupt checkpoint may be replaced, and does the same.
@@ -68,7 +71,7 @@ func (s *source) tryLoad(ctx context.Context, name string, hooks loadHooks) (*re
 		return c, err
 	case c == nil && hooks.thaw == nil:
 		return nil, fmt.Errorf("%w: Redis has lost it", errUnreadable) // the room has had one
-	case c == nil, hooks.thaw != nil && c.Snapshot.Deleted() && s.archive.Gone(name): // its row may be back
+	case c == nil, hooks.reopensGone && c.Snapshot.Deleted() && s.archive.Gone(name):
 		return decodeCheckpoint(hooks.thaw())
 	}
 	return c, nil
