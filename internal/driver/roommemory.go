@@ -46,7 +46,7 @@ type RoomMemory struct {
 	mu         sync.Mutex
 	reserved   int64
 	largeLoads int
-	shortSince time.Time // of the first room that did not fit since one did
+	shortSince time.Time // of the first room that did not fit in the current shortage
 	shortAt    time.Time // of the last one
 	refusedAt  time.Time
 	loggedAt   time.Time
@@ -84,6 +84,9 @@ func (m *RoomMemory) Reserve(b *budget.Budget, bytes int, idle func() int64) (re
 		return m.takeLocked(b, bytes), Granted
 	}
 	if shortage > 0 {
+		if time.Since(m.shortAt) > refusalWindow { // that shortage is over
+			m.shortSince = time.Time{}
+		}
 		m.shortAt = time.Now()
 		m.shortSince = cmp.Or(m.shortSince, m.shortAt)
 	}

@@ -49,11 +49,14 @@ func TestLoadsDoNotWaitForeverForAnEviction(t *testing.T) {
 		var m RoomMemory
 		b := budget.New(memoryLimit)
 		b.Keep(budget.Documents, memoryLimit)
-		for _, want := range []Verdict{Busy, Full} {
-			if _, v := m.Reserve(b, 1, func() int64 { return memoryLimit }); v != want {
-				t.Errorf("got %d, want %d", v, want)
+		for range 2 { // a shortage of an hour ago does not shorten the wait
+			for _, want := range []Verdict{Busy, Full} {
+				if _, v := m.Reserve(b, 1, func() int64 { return memoryLimit }); v != want {
+					t.Errorf("got %d, want %d", v, want)
+				}
+				time.Sleep(evictionTimeout)
 			}
-			time.Sleep(evictionTimeout)
+			time.Sleep(time.Hour)
 		}
 	})
 }
