@@ -7,8 +7,8 @@ redis:
 gossip:
   existingSecret: weft-gossip
 
-# For more than 900 active users, multiply the resources and the target of messages by the same number,
-# and use a Redis Cluster with a master for each 900.
+# For more than 1800 active users, multiply the resources and the target of messages by the same number,
+# and use a Redis Cluster with a master for each 1800.
 # There is no CPU limit, because throttling stalls every room of a node.
 resources:
   requests:
@@ -20,10 +20,10 @@ resources:
 autoscaling:
   enabled: true
   minReplicas: 3
-  # Ten busy nodes are as much as you should plan for a single Redis: see Sizing in docs/operate.md.
-  maxReplicas: 10
-  # Calculated: 90 active users for one core, who send 12.8 messages a second each.
-  targetMessagesPerSecond: 1150
+  # Five nodes are as much as you should plan for a single Redis: see Sizing in docs/operate.md.
+  maxReplicas: 5
+  # Calculated: 400 active users for one core of an AMD EPYC, who send 12.8 messages a second each.
+  targetMessagesPerSecond: 5100
   # Messages miss the memory of idle boards, and fall when a node is overloaded. Saturation covers both.
   targetSaturationPercentage: 60
   targetConnections: 0
