@@ -84,10 +84,7 @@ func (m *RoomMemory) Reserve(b *budget.Budget, bytes int, idle func() int64) (re
 		return m.takeLocked(b, bytes), Granted
 	}
 	if shortage > 0 {
-		if time.Since(m.shortAt) > refusalWindow { // that shortage is over
-			m.shortSince = time.Time{}
-		}
-		m.shortAt = time.Now()
+		m.noteShortageLocked()
 		m.shortSince = cmp.Or(m.shortSince, m.shortAt)
 	}
 	waited := time.Since(m.shortSince)
@@ -113,6 +110,13 @@ func (m *RoomMemory) fitsBesideLoadsLocked(b *budget.Budget, bytes int) bool {
 func (m *RoomMemory) NoteShortage() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.noteShortageLocked()
+}
+
+func (m *RoomMemory) noteShortageLocked() {
+	if time.Since(m.shortAt) > refusalWindow { // the last shortage is over
+		m.shortSince = time.Time{}
+	}
 	m.shortAt = time.Now()
 }
 
