@@ -20,7 +20,7 @@ resources:
 autoscaling:
   enabled: true
   minReplicas: 3
-  # Five nodes are as much as you should plan for a single Redis: see Sizing in docs/operate.md.
+  # Five nodes are about as much as you should plan for a single Redis: see Sizing in docs/operate.md.
   maxReplicas: 5
   # Calculated: 400 active users for one core of an AMD EPYC, who send 12.8 messages a second each.
   targetMessagesPerSecond: 5100
