@@ -91,7 +91,7 @@ func (q *File) Read(_ context.Context, after Cursor, n int) (events []Queued, mo
 		return nil, 0, err
 	}
 	defer file.Close() //nolint:errcheck // it was only read
-	r := bufio.NewReader(io.NewSectionReader(file, at.offset, size-at.offset))
+	r := bufio.NewReaderSize(io.NewSectionReader(file, at.offset, size-at.offset), 64<<10)
 	for len(events) < n {
 		text, err := r.ReadBytes('\n')
 		if errors.Is(err, io.EOF) {
