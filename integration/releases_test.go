@@ -87,6 +87,14 @@ func TestStoresOfReleases(t *testing.T) {
 		{"d4013f17", "redis-cold.rdb", serveColdRedis},
 		{"d4013f17", "archive.tar.gz", serveArchive},
 		{"d4013f17", "archive.tar.gz", serveCopyOfArchive},
+		{"8336c435", "data.tar.gz", serveFolder},
+		{"8336c435", "data-killed.tar.gz", serveFolder},
+		{"8336c435", "data-killed.tar.gz", serveExport},
+		{"8336c435", "redis-clean.rdb", serveRedis},
+		{"8336c435", "redis-killed.rdb", serveRedis},
+		{"8336c435", "redis-cold.rdb", serveColdRedis},
+		{"8336c435", "archive.tar.gz", serveArchive},
+		{"8336c435", "archive.tar.gz", serveCopyOfArchive},
 	} {
 		t.Run(c.release+"/"+c.store, func(t *testing.T) {
 			t.Parallel()

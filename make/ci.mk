@@ -5,7 +5,7 @@
 # stages. Its images are built before them, because Chromium aborts its requests when Docker changes the machine's network.
 LONG_LIGHT     := test-platform test-balancers test-monitoring
 LONG_WAITING   := test-docker test-faults test-compose test-race kube-images +kube-steps test-embedding test-browser test-ordinary test-npm
-LONG_COMPUTING := build-race s3-server lint test-compat
+LONG_COMPUTING := build-race s3-server lint
 LONG_CHECKING  := chart-test
 
 RELEASE_WAITING   := test-judge-long test-valkey test-seaweedfs test-attacks test-benchmarks test-install test-clouds

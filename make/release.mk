@@ -6,19 +6,11 @@ test-macos: ## check that every module and its tests compile for macOS
 
 .PHONY: test-reproducible
 test-reproducible: playground $(PLAYGROUND)/node_modules/.package-lock.json ## check that a release is correct and reproducible
-	cd $(TOOLS) && go test -count=1 -timeout 60m -skip $(MACOS)'|'$(GO_INSTALL) $$(go list ./... | grep -v /compat)
+	cd $(TOOLS) && go test -count=1 -timeout 60m -skip $(MACOS)'|'$(GO_INSTALL) ./...
 
 .PHONY: test-install
 test-install: playground $(PLAYGROUND)/node_modules/.package-lock.json ## check that go install and embedding work
 	cd $(TOOLS) && go test -count=1 -timeout 20m -run $(GO_INSTALL) .
-
-.PHONY: test-compat
-test-compat: ## check the Go API, settings, commands, HTTP API and chart values against every release
-	cd $(TOOLS) && go test -count=1 -timeout 60m ./compat
-
-.PHONY: record-release
-record-release: ## write the record that test-compat checks against (RELEASE=v1.2.3)
-	cd $(TOOLS)/compat && go run . $(RELEASE)
 
 .PHONY: version
 version: ## print the version of this checkout

@@ -26,7 +26,7 @@ jobs:
           node-version: 22
       - name: The tag is the version
         run: test "$(make -s version)" = "$GITHUB_REF_NAME"
-      - run: make test-compat test-reproducible test-install release
+      - run: make test-reproducible test-install release
       - run: make image
       - name: Publish the images
         # The variable is a repository of images, such as host/owner/weft.

@@ -102,7 +102,7 @@ await test('the browser module keeps work', async (t) => {
     await openStorage(t, 'b2272f7', async (ada) => assert.deepEqual(Object.values(await ada.sees()).map((sight) => sight!.words).sort(), ['', 'Kept offline']))
   })
 
-  for (const [release, commit, image] of [['0.6', '371f3b6', '101'], ['0.7', 'c9e4cf7', '102'], ['0.8', 'd4013f17', '103']]) {
+  for (const [release, commit, image] of [['0.6', '371f3b6', '101'], ['0.7', 'c9e4cf7', '102'], ['0.8', 'd4013f17', '103'], ['0.9', '8336c435', '104']]) {
     await t.test(`that release ${release} has stored, with a waiting upload`, async (t) => {
       const room = await openStorage(t, commit, (ada) => ada.seesImages(image))
       const bob = await site.open(t, 'bob')
