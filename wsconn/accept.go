@@ -32,7 +32,7 @@ type AcceptOptions struct {
 	Socket Socket
 	// URL is the request's URL, or its path and query.
 	URL string
-	// Request is passed to the authorizer; it may be nil.
+	// Request is passed to the authorizer, and has the browser module's token. If it is nil, only a token in URL counts.
 	Request    *http.Request
 	Rooms      Rooms
 	Authorizer authz.Authorizer
@@ -52,6 +52,8 @@ type AcceptOptions struct {
 // Accept connects a socket from any library to its room. It returns immediately; use
 // [Connection.Ready] to wait for the session. The caller reads the socket, calls OnMessage for each
 // message, and calls OnClose when the socket has closed.
+//
+// The library must select [Subprotocol] in its upgrade if the client offers it, as in the example.
 //
 // The authorizer gets the values of ctx at each refresh, until OnClose returns. Routers such as chi and gin give
 // those values to another request once a handler has returned. So if ctx is from a request, read the socket and call

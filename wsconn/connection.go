@@ -41,7 +41,7 @@ type Connection struct {
 func (c *Connection) run(ctx context.Context, query string, r *http.Request) {
 	defer close(c.ready)
 	defer c.cancel()
-	requested, err := parseQuery(query)
+	requested, err := parseAdmission(query, r)
 	requested.from, requested.request = origin(r), c.request
 	if err == nil {
 		err = c.join(ctx, requested, r)

@@ -99,7 +99,8 @@ func (s coderSocket) Close(code int, reason string) error {
 
 // serveCoder serves one request with that library.
 func serveCoder(rooms wsconn.Rooms, auth authz.Authorizer, w http.ResponseWriter, r *http.Request) {
-	ws, err := websocket.Accept(w, r, nil)
+	// The browser module sends its token as a subprotocol, and a browser requires the server to select one.
+	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: []string{wsconn.Subprotocol}})
 	if err != nil {
 		return // Accept has written the response
 	}

@@ -36,7 +36,7 @@ func (c *conn) confirmProgress(now int64) {
 // refuseModule is [Server.refuse] by a close frame, which has the same label and text as the HTTP response.
 func (s *Server) refuseModule(w http.ResponseWriter, r *http.Request, no *refusal, t admission) {
 	s.noteRefusal(no, t)
-	nc, _, _, err := ws.HTTPUpgrader{Timeout: refusalLinger}.Upgrade(plainHandshake(r), w)
+	nc, _, _, err := upgraderFor(r, refusalLinger).Upgrade(plainHandshake(r), w)
 	if nc == nil {
 		return
 	}

@@ -1,6 +1,8 @@
 package wsconn
 
 import (
+	"cmp"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -42,28 +44,32 @@ type admission struct {
 
 // ParseURL returns the query parameters of a connect URL, or of its path and
 // query: none of them is empty, and no id is longer than 512 bytes. The error is a [*ConnectError]; it never
-// quotes the URL, which may hold a token.
+// quotes the URL, which may hold a token. The browser module has its token in the URL only with its option tokenInUrl.
 func ParseURL(raw string) (roomID, clientID, token string, err error) {
 	u, err := url.Parse(raw)
 	if err != nil {
 		return "", "", "", &ConnectError{"invalid-url", "Could not parse connect URL"}
 	}
-	t, err := parseQuery(u.RawQuery)
+	t, err := parseAdmission(u.RawQuery, nil)
 	return t.room, t.client, t.token, err
 }
 
-// parseQuery parses a query the way browsers write it and the published server reads it: parts that
-// cannot be decoded are taken literally.
-func parseQuery(query string) (admission, error) {
+// parseAdmission parses a query the way browsers write it and the published server reads it: parts that
+// cannot be decoded are taken literally. A token among the subprotocols of r, which may be nil, replaces the query's.
+func parseAdmission(query string, r *http.Request) (admission, error) {
 	// Clone the ids so that they do not keep the query alive, most of which is the token.
 	has := values(query, "roomId", "clientId", "token", "build", "weft", "parts")
 	t := admission{target: target{room: strings.Clone(has[0]), client: strings.Clone(has[1]), build: parseBuild(has[3])}, token: has[2], module: has[4] == "1"}
 	t.inParts = t.module && has[5] == "1"
+	offered, err := offeredToken(r)
+	t.token = cmp.Or(offered, t.token)
 	switch {
 	case t.room == "":
 		return t, &ConnectError{"missing-room-id", "Missing roomId query parameter"}
 	case t.client == "":
 		return t, &ConnectError{"missing-client-id", "Missing clientId query parameter"}
+	case err != nil:
+		return t, err
 	case t.token == "":
 		return t, &ConnectError{codeMissingToken, "Missing token query parameter"}
 	}

@@ -77,11 +77,14 @@ func headSize(r *http.Request) int {
 	return size
 }
 
-// handshakeOf copies a request without its body and its URL's token.
+// handshakeOf copies a request without its body and its token.
 func handshakeOf(r *http.Request) *http.Request {
 	h := r.Clone(context.Background())
 	h.Body, h.GetBody, h.ContentLength = http.NoBody, nil, 0
 	h.Form, h.PostForm, h.MultipartForm, h.RequestURI = nil, nil, nil, ""
+	if token, err := offeredToken(r); token != "" || err != nil {
+		h.Header.Del(subprotocolHeader)
+	}
 	if h.URL == nil {
 		return h
 	}

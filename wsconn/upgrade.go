@@ -15,8 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gobwas/ws"
-
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/rawtcp"
@@ -44,7 +42,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	receivedAt := time.Now()
-	t, err := parseQuery(r.URL.RawQuery)
+	t, err := parseAdmission(r.URL.RawQuery, r)
 	t.from, t.address = origin(r), s.addressOf(r)
 	if err == nil {
 		t.request, err = s.admitter.keepRequest(r.Context(), r)
@@ -252,10 +250,11 @@ func (s *Server) upgrade(w http.ResponseWriter, r *http.Request, c *conn, t admi
 		return err
 	}
 	_ = nc.SetDeadline(time.Time{})
-	upgrader := ws.HTTPUpgrader{Timeout: s.config.WriteTimeout}
+	upgrader := upgraderFor(r, s.config.WriteTimeout)
 	if s.config.Compression {
 		if answer := negotiate(r.Header); answer != "" {
-			c.deflates, upgrader.Header = true, http.Header{extensionsHeader: {answer}}
+			c.deflates = true
+			upgrader.Header[extensionsHeader] = []string{answer}
 		}
 	}
 	if !s.admit(c, nc) {

@@ -48,8 +48,8 @@ export function installProbe() {
     },
   }
   window.WebSocket = class extends WebSocket {
-    constructor(url: string | URL) {
-      super(url)
+    constructor(url: string | URL, protocols?: string | string[]) {
+      super(url, protocols)
       window.probe.socket ??= this
     }
   }

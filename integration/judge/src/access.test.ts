@@ -154,3 +154,19 @@ await test('sendUnsentWork asks only once', async () => {
   await pass(minute)
   assert.deepEqual([left.map(({ problem }) => problem), requests], [['no-access: getToken has returned null'], 1])
 })
+
+await test('the token travels as a subprotocol, and in the URL only by option', async () => {
+  const jwt = tokenOf('ada', 0)
+  const cases = [
+    [jwt, false, ['weft', `weft.token.${jwt}`], null],
+    ['ü, "x"?>~', false, ['weft', `weft.base64url.${Buffer.from('ü, "x"?>~').toString('base64url')}`], null],
+    ['a b', true, [], 'a b'],
+  ] as const
+  for (const [text, tokenInUrl, protocols, inUrl] of cases) {
+    const tab = await openTab({}, { getToken: () => text, tokenInUrl })
+    tab.end(1006) // a failure does not make the page try the other way
+    await pass(1000)
+    assert.equal(tab.sockets.length, 2)
+    for (const socket of tab.sockets) assert.deepEqual([socket.protocols, new URL(socket.url).searchParams.get('token')], [protocols, inUrl])
+  }
+})

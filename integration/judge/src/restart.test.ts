@@ -24,8 +24,8 @@ class BalancedSocket extends WebSocket {
   readonly #editsIn = new Map<string, number>()
   readonly #name: string
 
-  constructor(url: string) {
-    super(new URL(new URL(url).search, site.socketURL(target)))
+  constructor(url: string, protocols?: string[]) {
+    super(new URL(new URL(url).search, site.socketURL(target)), protocols)
     this.#name = new URL(url).searchParams.get('clientId')!
     this.on('message', (text: Buffer) => {
       const { type, messageId = type } = JSON.parse(text.toString()) as Frame

@@ -13,8 +13,8 @@ export const traffic = new Map()
 
 // Node 20 has no built-in WebSocket. This one also records the traffic.
 globalThis.WebSocket = class extends NodeWebSocket {
-  constructor(url) {
-    super(url)
+  constructor(url, protocols) {
+    super(url, protocols)
     const id = new URL(url).searchParams.get('clientId')
     if (!traffic.has(id)) traffic.set(id, { sent: [], received: [], attempts: [], closes: [] })
     this.seen = traffic.get(id)

@@ -27,8 +27,9 @@ func (s socket) Close(code int, reason string) error {
 	return nil
 }
 
-func (n *node) open(id, url string) {
-	c := wsconn.Accept(n.ctx, wsconn.AcceptOptions{Socket: socket{id, &n.events}, URL: url, Rooms: n.rooms, Authorizer: n.authorizer})
+func (n *node) open(id, url, subprotocols string) {
+	request := &http.Request{Header: http.Header{"Sec-Websocket-Protocol": {subprotocols}}}
+	c := wsconn.Accept(n.ctx, wsconn.AcceptOptions{Socket: socket{id, &n.events}, URL: url, Request: request, Rooms: n.rooms, Authorizer: n.authorizer})
 	n.sockets[id], n.closers[id] = c, c.OnClose
 }
 

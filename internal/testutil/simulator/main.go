@@ -9,7 +9,7 @@
 //	kill                          stops the node, and discards all that it writes to the archive meanwhile
 //	export ROOM FOLDER            saves a room as weft export does
 //	sleep MILLISECONDS
-//	open ID URL                   opens a socket: events "text ID TEXT", then "end ID CODE"
+//	open ID URL SUBPROTOCOLS      opens a socket: events "text ID TEXT", then "end ID CODE"
 //	send ID TEXT
 //	call ID METHOD PATH TYPE BODY calls the HTTP API: the event "end ID STATUS BODY"
 //	follow ID PATH LAST           opens a change stream: events "text ID LINE", then "end ID STATUS"
@@ -64,7 +64,7 @@ func serveStory(n *node, commands *bufio.Scanner) bool {
 		case "sleep":
 			time.Sleep(time.Duration(must(strconv.Atoi(words[1]))) * time.Millisecond)
 		case "open":
-			n.open(words[1], words[2])
+			n.open(words[1], words[2], words[3])
 		case "send":
 			n.send(words[1], words[2])
 		case "call":

@@ -92,6 +92,7 @@ export class Client {
     this.connection = new Connection(platform, address, {
       beforeRequest: () => (options.user ? this.persistence.open(String(options.user)) : undefined),
       getToken: () => options.getToken(),
+      tokenInUrl: options.tokenInUrl,
       isSameSubject: (subject) => (subject === undefined ? !this.#tokenNamesUser : this.#isSameSubject(subject)),
       identify: (subject) => {
         this.#tokenNamesUser = true

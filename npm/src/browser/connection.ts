@@ -1,5 +1,6 @@
 // The connection to a room: it connects, reconnects with a backoff, and detects a dead socket. It knows nothing of the document.
 import { AccessRetry } from './access-retry.js'
+import { handshakeOf } from './handshake.js'
 import type { Platform } from './platform.js'
 import { Tokens } from './tokens.js'
 import type { CachedToken, TokenSource } from './tokens.js'
@@ -9,6 +10,7 @@ import { MessageSocket } from './socket.js'
 export type Reason = 'banned' | 'deleted' | 'old-build' | 'no-access' | 'other-user' | 'left'
 
 export interface ConnectionOwner extends TokenSource {
+  tokenInUrl?: boolean | undefined
   /** Reports whether a token with this subject, or with none, may bring the page back after `no-access`. Without it, that reason is final. */
   isSameSubject?(subject?: string): boolean
   onOpen(): void
@@ -254,8 +256,7 @@ export class Connection {
   }
 
   #dial(attempt: Attempt, { token }: CachedToken): MessageSocket {
-    this.url.searchParams.set('token', token)
-    return new MessageSocket(this.platform, this.url, {
+    return new MessageSocket(this.platform, handshakeOf(this.url, token, this.owner.tokenInUrl), {
       onOpen: () => {
         this.#armTimer(attempt)
         this.owner.onOpen()

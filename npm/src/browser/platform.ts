@@ -13,7 +13,7 @@ import { Timer } from './timers.js'
 export type TabEvent = 'hidden' | 'frozen' | 'resumed' | 'shown' | 'online' | 'offline' | 'pressed' | 'released'
 
 export interface Platform {
-  socket(url: string): Pick<WebSocket, 'send' | 'close' | 'addEventListener'>
+  socket(url: string, protocols: string[]): Pick<WebSocket, 'send' | 'close' | 'addEventListener'>
   request(request: HttpRequest): Promise<HttpResponse>
   /** Returns the text of a raw deflate stream. Without it, the server is not asked for parts of long messages. */
   inflate?(deflated: Blob): Promise<string>
@@ -103,7 +103,7 @@ function watchLifecycle(onEvent: (event: TabEvent) => void, signal: AbortSignal)
 }
 
 export const browserPlatform = (): Platform => ({
-  socket: (url) => new WebSocket(url),
+  socket: (url, protocols) => new WebSocket(url, protocols),
   request,
   inflate: canInflate() ? inflate : undefined,
   random: Math.random,

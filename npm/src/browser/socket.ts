@@ -1,4 +1,5 @@
 // One WebSocket. It reassembles the messages that the server sends in parts, and reports all events in the order of their arrival.
+import type { Handshake } from './handshake.js'
 import type { Platform } from './platform.js'
 
 export interface MessageSocketOwner {
@@ -31,11 +32,11 @@ export class MessageSocket {
 
   constructor(
     readonly platform: Platform,
-    url: URL,
+    { url, protocols }: Handshake,
     readonly owner: MessageSocketOwner,
   ) {
     if (platform.inflate) url.searchParams.set('parts', '1')
-    this.#socket = Object.assign(platform.socket(url.href), { binaryType: 'arraybuffer' })
+    this.#socket = Object.assign(platform.socket(url.href, protocols), { binaryType: 'arraybuffer' })
     this.#socket.addEventListener('open', () => {
       this.isOpen = true
       this.#inOrder(() => owner.onOpen())

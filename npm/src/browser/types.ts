@@ -18,13 +18,15 @@ export interface Options {
   anySubject?: boolean | undefined
   /** By default it is random. Each tab needs its own id. */
   clientId?: string | undefined
+  /** Sends the token in the socket's URL, where proxies may log it, and not in a header. A server of release 0.9 or earlier needs this. */
+  tokenInUrl?: boolean | undefined
   /** The links that must form no cycle, such as `block.parentId`. By default, every `field.ref()` named `parent` or `parentId`. */
   trees?: string[] | undefined
   /** Scales the editor's photos down to so many pixels on their longer side before their upload, which also drops their location. */
   maxPhotoSide?: number | undefined
 }
 
-export interface SendOptions extends Pick<Options, 'url' | 'anySubject' | 'clientId' | 'trees'> {
+export interface SendOptions extends Pick<Options, 'url' | 'anySubject' | 'clientId' | 'tokenInUrl' | 'trees'> {
   user: string
   /** Returns a token for one of the user's rooms. */
   getToken: (room: string) => ReturnType<Options['getToken']>

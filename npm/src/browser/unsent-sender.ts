@@ -52,6 +52,7 @@ export class UnsentWorkSender implements SessionOwner {
     this.#storage = new Storage(new Locks({}), disk, board.prefix, this.pending)
     this.connection = new Connection(platform, socketUrlOf(options.url, board.room, options.clientId || platform.id()), {
       getToken: () => options.getToken(board.room),
+      tokenInUrl: options.tokenInUrl,
       identify: (subject) => Promise.resolve(this.#checkSubject(subject)),
       onOpen: () => (this.#session = new Session(this)),
       onMessage: (text) => {

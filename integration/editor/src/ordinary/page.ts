@@ -27,8 +27,8 @@ let mounted: App | undefined
 let isDeaf = false
 
 window.WebSocket = class extends WebSocket {
-  constructor(url: string | URL) {
-    super(url)
+  constructor(url: string | URL, protocols?: string | string[]) {
+    super(url, protocols)
     this.addEventListener('message', (event) => isDeaf && event.stopImmediatePropagation())
   }
 }

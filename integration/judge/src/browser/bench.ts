@@ -32,7 +32,7 @@ export async function openTab({ browser = newBrowser(), build = components, init
   const canvas = new Canvas(build, (store as unknown as { ecsAdapter: Ids }).ecsAdapter)
   if (early) canvas.add(early)
   if (early) store.sync(canvas.ctx)
-  const [sockets, sent, events] = [[] as (EventTarget & { at: number; isClosed: boolean })[], [] as Frame[], [] as Record<string, unknown>[]]
+  const [sockets, sent, events] = [[] as (EventTarget & { at: number; isClosed: boolean; url: string; protocols: string[] })[], [] as Frame[], [] as Record<string, unknown>[]]
   const watchers = new Map<(event: TabEvent) => void, AbortSignal>()
   const happen = (event: TabEvent) => watchers.forEach((signal, happened) => signal.aborted || happened(event))
   let clear!: (prefix: string) => void
@@ -43,8 +43,8 @@ export async function openTab({ browser = newBrowser(), build = components, init
     importPublishedWork: () => Promise.resolve(),
     watchTab: (happened, signal) => watchers.set(happened, signal),
     watchClearing: (clearing) => (clear = clearing),
-    socket() {
-      const socket = Object.assign(new EventTarget(), { at: clock.now, isClosed: false, send: (text: string) => sent.push(JSON.parse(text) as Frame), close: () => void (socket.isClosed = true) })
+    socket(url, protocols) {
+      const socket = Object.assign(new EventTarget(), { at: clock.now, url, protocols, isClosed: false, send: (text: string) => sent.push(JSON.parse(text) as Frame), close: () => void (socket.isClosed = true) })
       sockets.push(socket)
       return socket
     },

@@ -61,7 +61,7 @@ export class ModulePage extends Page {
     await this.store.initialize({ components: [...Object.values(build), Cursor], singletons: [Board] })
     this.canvas = new Canvas(build, this.internals.ecsAdapter)
     const platform: Platform = {
-      socket: (url) => new WebSocket(url),
+      socket: (url, protocols) => new WebSocket(url, protocols),
       request: () => Promise.reject(new Error('the stories have no files')),
       random: () => 0.5,
       id: () => `tab${1000 + this.#loads++}`,

@@ -117,13 +117,13 @@ export class Socket {
   #link?: Link
   #lastArrival = 0
 
-  constructor(url: string) {
+  constructor(url: string, protocols: string[] = []) {
     const { search, searchParams } = new URL(url)
     this.#client = this.#network.clients.get(searchParams.get('clientId')!)!
     this.#route = this.#client.route
     this.#toServer(async () => {
       this.#toClient(() => this.#opened())
-      this.#link = await this.#network.site.connect(this.#route.node, search, {
+      this.#link = await this.#network.site.connect(this.#route.node, search, protocols, {
         text: (text) => this.#toClient(() => this.#received(text)),
         end: (code, reason) => this.#toClient(() => this.#ended(code, reason)),
       })

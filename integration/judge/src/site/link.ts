@@ -12,10 +12,11 @@ export class RealLink implements Link {
   /** `pace` is awaited before each message. */
   constructor(
     readonly url: URL,
+    protocols: string[],
     listener: Listener,
     readonly pace: () => Promise<void>,
   ) {
-    this.#socket = new WebSocket(url, { handshakeTimeout: defaultTimeout })
+    this.#socket = new WebSocket(url, protocols, { handshakeTimeout: defaultTimeout })
     this.#socket.on('error', () => {}) // a close follows
     this.#socket.on('close', (code, reason) => listener.end(code, reason.toString()))
     this.#socket.on('message', (text: Buffer) => {

@@ -252,9 +252,9 @@ export class ProcessSite extends Site {
     return () => void stream.off('close', ended).destroy()
   }
 
-  async connect(node: number, query: string, listener: Listener): Promise<Link | undefined> {
+  async connect(node: number, query: string, protocols: string[], listener: Listener): Promise<Link | undefined> {
     await this.#pace()
-    const link = new RealLink(new URL(query, this.socketURL(node)), listener, () => this.#pace())
+    const link = new RealLink(new URL(query, this.socketURL(node)), protocols, listener, () => this.#pace())
     this.#links.push(link)
     return (await link.gets('clientCount')) ? link : undefined
   }

@@ -146,10 +146,10 @@ export class SimulatedSite extends Site {
     return () => this.#close(id)
   }
 
-  connect(_node: number, query: string, listener: Listener): Link {
+  connect(_node: number, query: string, protocols: string[], listener: Listener): Link {
     const id = this.#listen(listener)
     this.pass(1) // sessions are ordered by the millisecond in which they began, and then at random
-    this.#post('open', id, `/${query}`)
+    this.#post('open', id, `/${query}`, protocols.join(', '))
     return {
       send: (text) => {
         this.#post('send', id, text)

@@ -97,7 +97,7 @@ export abstract class Site {
   /** Opens a change stream, and returns the function that closes it. */
   abstract follow(node: number, route: string, lastEvent: string, listener: Listener): Promise<() => void>
   /** Opens a socket, or returns nothing if the node refuses. */
-  abstract connect(node: number, query: string, listener: Listener): Link | Promise<Link | undefined>
+  abstract connect(node: number, query: string, protocols: string[], listener: Listener): Link | Promise<Link | undefined>
 
   /** Notes that time has passed. At least as much passes for the server before it is next spoken to. */
   abstract pass(milliseconds: number): void
