@@ -46,7 +46,7 @@ type tempFile interface {
 var osDisk = disk{
 	read: read,
 	createTemp: func(dir string) (tempFile, error) {
-		return os.CreateTemp(dir, tempPrefix+"*"+tempSuffix)
+		return osfile.CreateTemp(dir, tempPrefix+"*"+tempSuffix)
 	},
 	rename:     osfile.Rename,
 	syncFolder: syncFolder,
@@ -144,7 +144,7 @@ func openRegular(path string, flags int) (*os.File, os.FileInfo, error) {
 	}
 	var file *os.File
 	err := osfile.WhenFree(func() (err error) {
-		file, err = os.OpenFile(path, flags|safeOpenFlags, fileMode)
+		file, err = osfile.OpenFile(osfile.Host, path, flags|safeOpenFlags, fileMode)
 		return err
 	})
 	if err != nil {
@@ -207,7 +207,7 @@ func makeFolder(dir string) error {
 	if err := makeFolder(parent); err != nil {
 		return err
 	}
-	if err := os.Mkdir(dir, folderMode); err != nil && !errors.Is(err, os.ErrExist) {
+	if err := osfile.Mkdir(osfile.Host, dir, folderMode); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
 	}
 	if err := syncFolder(parent); err != nil && !isUnsupported(err) {

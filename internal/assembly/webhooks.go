@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/osfile"
 	"github.com/weftsync/weft/room/webhook"
 	"github.com/weftsync/weft/store"
 	"github.com/weftsync/weft/wsconn"
@@ -112,7 +113,7 @@ func (n *Node) WantWebhookFolder() (done func()) {
 		return func() {}
 	}
 	path := filepath.Join(n.DataDir, wantedFile)
-	_ = os.WriteFile(path, nil, 0o600) // a folder that is missing or read-only has no queue to take
+	_ = osfile.WriteFile(path, nil, 0o600) // a folder that is missing or read-only has no queue to take
 	return func() { _ = os.Remove(path) }
 }
 

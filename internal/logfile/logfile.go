@@ -29,7 +29,7 @@ type File struct {
 
 // Create creates an empty file, which must not exist. The name survives a power cut only after [SyncFolder].
 func Create(path string) (*File, error) {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	file, err := osfile.OpenFile(osfile.Host, path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return nil, err
 	}

@@ -1,5 +1,5 @@
-// Package osfile has the file operations that differ between Unix and Windows: locking a file,
-// replacing or removing one, and syncing a folder.
+// Package osfile has the file operations that differ between Unix and Windows: creating a file for its folder's owner,
+// locking, replacing or removing one, and syncing a folder.
 package osfile
 
 import (

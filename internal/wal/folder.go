@@ -69,10 +69,10 @@ func (f *Folder) Prepare(context.Context) error {
 
 // createAndProbe creates the folder, and checks that a file can be created in it.
 func (f *Folder) createAndProbe() error {
-	if err := os.MkdirAll(f.dir, 0o700); err != nil {
+	if err := osfile.MkdirAll(osfile.Host, f.dir, 0o700); err != nil {
 		return err
 	}
-	probe, err := os.CreateTemp(f.dir, "wal-*"+logfile.TempSuffix)
+	probe, err := osfile.CreateTemp(f.dir, "wal-*"+logfile.TempSuffix)
 	if err != nil {
 		return err
 	}

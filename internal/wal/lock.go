@@ -67,7 +67,7 @@ func takeLock(dir string, storage StorageInfo) (*lock, error) {
 			return nil, err
 		}
 	}
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
+	file, err := osfile.OpenFile(osfile.Host, path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func (l *lock) writeOwner(storage StorageInfo) error {
 	if owner, err := readRegular(l.file.Name()); err != nil || string(owner) == ownerText(storage) {
 		return err
 	}
-	if err := os.WriteFile(l.file.Name(), []byte(ownerText(storage)), 0o600); err != nil {
+	if err := osfile.WriteFile(l.file.Name(), []byte(ownerText(storage)), 0o600); err != nil {
 		return err
 	}
 	return logfile.SyncFile(l.file.Name()) // after a power cut, the log must still be recognized

@@ -20,6 +20,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/logfile"
+	"github.com/weftsync/weft/internal/osfile"
 	"github.com/weftsync/weft/room"
 )
 
@@ -110,7 +111,7 @@ func OpenFile(dir string, log *slog.Logger, dropped func(events int64)) (*File, 
 	}
 	q := &File{dir: dir, log: log, drop: dropped, rooms: map[string]*roomRecord{}, positions: map[int64]position{}, next: 1, woken: make(chan struct{}, 1), stop: make(chan struct{}),
 		writes: make(chan chan struct{}), failed: rate.Sometimes{Interval: failureLogInterval}, lost: rate.Sometimes{Interval: failureLogInterval}}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := osfile.MkdirAll(osfile.Host, dir, 0o700); err != nil {
 		return nil, fmt.Errorf("the webhook folder cannot be created: %w", err)
 	}
 	err := q.restore()

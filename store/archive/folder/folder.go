@@ -66,7 +66,7 @@ func create(dir string) error {
 	if err := create(parent); err != nil {
 		return err
 	}
-	if err := os.Mkdir(dir, folderMode); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := osfile.Mkdir(osfile.Host, dir, folderMode); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return osfile.SyncFolder(os.Open, parent)

@@ -113,7 +113,7 @@ func swap(root *os.Root, temp, key string, was archive.Tag) error {
 }
 
 func move(root *os.Root, from, to string) error {
-	if err := root.MkdirAll(path.Dir(to), folderMode); err != nil {
+	if err := osfile.MkdirAll(root, path.Dir(to), folderMode); err != nil {
 		return err
 	}
 	return osfile.WhenFree(func() error { return root.Rename(from, to) })
@@ -159,14 +159,14 @@ func locked(ctx context.Context, root *os.Root, key string, do func() error) err
 
 // openOrCreate opens a file for writing. It creates the file and its folder if they are missing.
 func openOrCreate(root *os.Root, name string) (*os.File, error) {
-	file, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE, fileMode)
+	file, err := osfile.OpenFile(root, name, os.O_WRONLY|os.O_CREATE, fileMode)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return file, err
 	}
-	if err := root.MkdirAll(path.Dir(name), folderMode); err != nil {
+	if err := osfile.MkdirAll(root, path.Dir(name), folderMode); err != nil {
 		return nil, err
 	}
-	return root.OpenFile(name, os.O_WRONLY|os.O_CREATE, fileMode)
+	return osfile.OpenFile(root, name, os.O_WRONLY|os.O_CREATE, fileMode)
 }
 
 // write stores a new file durably.

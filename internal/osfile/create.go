@@ -1,0 +1,139 @@
+package osfile
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// Tree is where names are resolved: [Host], or an [*os.Root].
+//
+// Whatever root creates through this file's functions gets the owner of the folder that it is created in. Otherwise a command
+// that root runs would leave files that the node, which runs as that owner, cannot open. What exists keeps its owner.
+type Tree interface {
+	OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error)
+	Mkdir(name string, perm fs.FileMode) error
+	Stat(name string) (fs.FileInfo, error)
+	Lchown(name string, uid, gid int) error
+	Remove(name string) error
+}
+
+// Host is the whole file system.
+var Host Tree = host{}
+
+type host struct{}
+
+func (host) OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
+	return os.OpenFile(name, flag, perm)
+}
+func (host) Mkdir(name string, perm fs.FileMode) error { return os.Mkdir(name, perm) }
+func (host) Stat(name string) (fs.FileInfo, error)     { return os.Stat(name) }
+func (host) Lchown(name string, uid, gid int) error    { return os.Lchown(name, uid, gid) }
+func (host) Remove(name string) error                  { return os.Remove(name) }
+
+// OpenFile is [os.OpenFile], but a new file gets its folder's owner.
+func OpenFile(in Tree, name string, flag int, perm fs.FileMode) (*os.File, error) {
+	if flag&os.O_CREATE == 0 {
+		return in.OpenFile(name, flag, perm)
+	}
+	uid, gid, inherit := inheritedOwner(in, name)
+	if !inherit {
+		return in.OpenFile(name, flag, perm)
+	}
+	// Only a file that this call has created may be given away. An existing name could be a link to any file.
+	file, err := in.OpenFile(name, flag|os.O_EXCL, perm)
+	if errors.Is(err, fs.ErrExist) && flag&os.O_EXCL == 0 {
+		return in.OpenFile(name, flag, perm)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := unlessForbidden(file.Chown(uid, gid)); err != nil {
+		return nil, errors.Join(err, file.Close(), in.Remove(name))
+	}
+	return file, nil
+}
+
+// CreateTemp is [os.CreateTemp], but the file gets the owner of dir.
+func CreateTemp(dir, pattern string) (*os.File, error) {
+	file, err := os.CreateTemp(dir, pattern)
+	if err != nil {
+		return nil, err
+	}
+	if uid, gid, inherit := inheritedOwner(Host, file.Name()); inherit {
+		if err := unlessForbidden(file.Chown(uid, gid)); err != nil {
+			return nil, errors.Join(err, file.Close(), os.Remove(file.Name()))
+		}
+	}
+	return file, nil
+}
+
+// WriteFile is [os.WriteFile], but a new file gets its folder's owner.
+func WriteFile(path string, data []byte, perm fs.FileMode) error {
+	file, err := OpenFile(Host, path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, perm)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(data)
+	return errors.Join(err, file.Close())
+}
+
+// Mkdir is [os.Mkdir], but the folder gets its parent's owner.
+func Mkdir(in Tree, name string, perm fs.FileMode) error {
+	if err := in.Mkdir(name, perm); err != nil {
+		return err
+	}
+	if uid, gid, inherit := inheritedOwner(in, name); inherit {
+		if err := unlessForbidden(in.Lchown(name, uid, gid)); err != nil {
+			return errors.Join(err, in.Remove(name))
+		}
+	}
+	return nil
+}
+
+// MkdirAll is [os.MkdirAll], but each new folder gets its parent's owner.
+func MkdirAll(in Tree, name string, perm fs.FileMode) error {
+	info, err := in.Stat(name)
+	if err == nil && info.IsDir() {
+		return nil
+	}
+	if parent := parentOf(name); errors.Is(err, fs.ErrNotExist) && parent != name {
+		if err := MkdirAll(in, parent, perm); err != nil {
+			return err
+		}
+	}
+	err = Mkdir(in, name, perm)
+	if !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	if info, err := in.Stat(name); err == nil && info.IsDir() { // someone else was faster
+		return nil
+	}
+	return &fs.PathError{Op: "mkdir", Path: name, Err: syscall.ENOTDIR}
+}
+
+func parentOf(name string) string { return filepath.Dir(filepath.Clean(name)) }
+
+// inheritedOwner returns the owner of the folder that name is in. inherit is true if this process is root, and that owner is not.
+func inheritedOwner(in Tree, name string) (uid, gid int, inherit bool) {
+	if os.Geteuid() != 0 {
+		return 0, 0, false
+	}
+	folder, err := in.Stat(parentOf(name))
+	if err != nil { // the creation reports it
+		return 0, 0, false
+	}
+	uid, gid = ownerOf(folder)
+	return uid, gid, uid != 0
+}
+
+// unlessForbidden ignores that root may not change owners, as in a container without that capability, on a network share, or
+// for an owner from outside the user namespace. A node that runs as root must still be able to save there.
+func unlessForbidden(err error) error {
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err
+}
