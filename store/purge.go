@@ -4,18 +4,19 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 )
 
-// Purge implements [room.Purger]. It removes the room's file under the published server's name, and one that
-// [UndoRenames] has moved out of the way. It leaves the file that Save writes.
+// Purge implements [room.Purger]. It removes the room's file under the published server's name, one that
+// [UndoRenames] has moved out of the way, and what [File.KeepDeleted] has kept. It leaves the file that Save writes.
 func (f *File) Purge(ctx context.Context, id string) error {
 	if err := f.begin(ctx); err != nil {
 		return err
 	}
 	defer f.running.Done()
-	paths := []string{filepath.Join(f.dir, displacedName, fileName(id))}
+	paths := []string{filepath.Join(f.dir, displacedName, fileName(id)), filepath.Join(f.dir, deletedName, f.names.name(id))}
 	if name := publishedName(id); name != "" {
 		paths = append(paths, filepath.Join(f.dir, name))
 	}
@@ -28,5 +29,5 @@ func (f *File) Purge(ctx context.Context, id string) error {
 			return err
 		}
 	}
-	return nil
+	return f.deletedFiles().Erase(ctx, id, math.MaxInt64)
 }

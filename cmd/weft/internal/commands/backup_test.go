@@ -126,6 +126,8 @@ func TestSecondExportFollowsTheServer(t *testing.T) {
 	export := []string{"export", "--dir", backup, "--api-url", s.url}
 	succeeds(t, "rooms: 3 exported, 1 deleted; revocations: 1 exported\n", export...)
 	must(t, s.Delete(ctx, "team/kept", time.Hour), s.revoked.Set(ctx, "subject:a:b", time.Time{}))
+	succeeds(t, "room team/kept was deleted; its last export is kept in "+filepath.Join(backup, ".weft.deleted", "team%2Fkept.json")+
+		", for weft restore --file\nrooms: 2 exported, 2 deleted\n", export...)
 	succeeds(t, "rooms: 2 exported, 2 deleted\n", export...)
 	succeeds(t, "rooms: 1 created, 1 restored, 2 deleted\n", "import", backup, "--api-url", newSite(t).url, "--verify")
 	contains(t, fails(t, "restore", "r", "--file", filepath.Join(backup, "gone.json"), "--api-url", s.url), "its room was deleted")

@@ -64,7 +64,7 @@ func readDocument(ctx context.Context, name string, stderr io.Writer) (s *room.S
 		s, err = readRoomFile(name)
 	}
 	if err == nil && (s.Deleted() || s.OnlyBans()) {
-		return nil, notADocument(name, errors.New("its room was deleted or never existed: use an earlier export"))
+		return nil, notADocument(name, errors.New("its room was deleted or never existed: use an earlier export, or the file in the export's folder .weft.deleted"))
 	}
 	return s, err
 }

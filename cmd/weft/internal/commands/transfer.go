@@ -32,7 +32,7 @@ func (p program) export() cli.Command {
 	)
 	when := asOf.settings("write the documents of the named rooms as they were at this moment")
 	table := append(settings.Table{{Settings: append([]*settings.Setting{
-		{Name: "dir", FlagOnly: true, Kind: settings.Text(&dir, "FOLDER"), Usage: "output folder, created if missing, with one file per room in the format of `weft serve --data-dir`. Existing files of exported rooms are replaced"},
+		{Name: "dir", FlagOnly: true, Kind: settings.Text(&dir, "FOLDER"), Usage: "output folder, created if missing, with one file per room in the format of `weft serve --data-dir`. Existing files of exported rooms are replaced, but those of deleted rooms move to its folder .weft.deleted"},
 		jsonSwitch(&asJSON, "print the result for each room as JSON"),
 	}, when...)}}, from.groups()...)
 	return cli.Command{Name: "export", Args: "[ROOM…]", Usage: "write rooms, with their files and bans, to a folder; if none are named, all rooms, deletions and revocations", Table: table, Run: func(ctx context.Context, sources settings.Sources) (err error) {
@@ -246,6 +246,7 @@ type tally struct {
 	count    map[transfer.Result]int
 	rooms    []outcome
 	repairs  map[string]rules.List // for JSON, by room, until its result is known
+	kept     map[string]string     // likewise
 
 	files       int
 	revocations int
@@ -258,16 +259,17 @@ type outcome struct {
 	Room   string          `json:"room"`
 	Result transfer.Result `json:"result"`
 	Error  string          `json:"error,omitempty"`
+	Kept   string          `json:"kept,omitempty"` // the file with a deleted room's last exported content
 	client.Repairs
 }
 
 func (p program) newTally(asJSON, dryRun bool) *tally {
-	return &tally{p: p, asJSON: asJSON, dryRun: dryRun, progress: newProgress(p.Stderr), count: map[transfer.Result]int{}, rooms: []outcome{}, repairs: map[string]rules.List{}}
+	return &tally{p: p, asJSON: asJSON, dryRun: dryRun, progress: newProgress(p.Stderr), count: map[transfer.Result]int{}, rooms: []outcome{}, repairs: map[string]rules.List{}, kept: map[string]string{}}
 }
 
 func (t *tally) job() *transfer.Job {
 	return &transfer.Job{
-		Each: t.each, Repaired: t.repaired, OnError: t.addError, IsFatal: isFatal,
+		Each: t.each, Repaired: t.repaired, Kept: t.addKept, OnError: t.addError, IsFatal: isFatal,
 		Files:       t.addFiles,
 		Revocations: func(n int, result transfer.Result) { t.revocations, t.revoked = t.revocations+n, result },
 	}
@@ -293,10 +295,20 @@ func (t *tally) repaired(id string, repairs rules.List) {
 	fmt.Fprint(t.p.Stdout, repairLines(id, repairs, t.dryRun))
 }
 
+func (t *tally) addKept(id, path string) {
+	if t.asJSON {
+		t.kept[id] = path
+		return
+	}
+	t.progress.clear()
+	fmt.Fprintf(t.p.Stdout, "room %s was deleted; its last export is kept in %s, for weft restore --file\n", printable(id), printable(path))
+}
+
 func (t *tally) each(id string, result transfer.Result, err error) {
 	t.count[result]++
-	one := outcome{Room: id, Result: result, Repairs: client.RepairsOf(t.repairs[id])}
+	one := outcome{Room: id, Result: result, Kept: t.kept[id], Repairs: client.RepairsOf(t.repairs[id])}
 	delete(t.repairs, id)
+	delete(t.kept, id)
 	if err != nil {
 		t.progress.clear()
 		one.Error = shorttext.OneLine(withField(err))

@@ -20,7 +20,7 @@ import (
 // It loads no room through to, which keeps a server that is started on the folder from taking the
 // files for the rooms' latest state.
 func (j *Job) Export(ctx context.Context, from Source, ids []string, to *store.File) error {
-	folder := &exportFolder{File: to}
+	folder := &exportFolder{File: to, job: j}
 	if err := j.exportRooms(ctx, from, ids, folder); err != nil || j.incomplete { // files are in the archive that cannot be read
 		return err
 	}
@@ -30,11 +30,21 @@ func (j *Job) Export(ctx context.Context, from Source, ids []string, to *store.F
 // exportFolder is the folder that an export writes.
 type exportFolder struct {
 	*store.File
+	job    *Job
 	erased sync.Map // the timestamp of each saved room's latest erasure, by its id
 }
 
-// Save also removes the files that an earlier export wrote for a room that has been deleted or erased since.
+// Save also deals with what an earlier export wrote for the room: after a deletion it is moved aside, and after an erasure removed.
 func (f *exportFolder) Save(ctx context.Context, id string, s *room.Snapshot) error {
+	kept, err := f.KeepDeleted(ctx, id, s)
+	if err != nil {
+		return err
+	}
+	if kept != "" {
+		f.job.reportMu.Lock()
+		f.job.Kept(id, kept)
+		f.job.reportMu.Unlock()
+	}
 	if err := f.File.Save(ctx, id, s); err != nil {
 		return err
 	}

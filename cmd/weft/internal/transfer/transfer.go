@@ -34,6 +34,8 @@ type Job struct {
 	Each func(id string, result Result, err error)
 	// Repaired is called before Each for an imported room whose file breaks the rules, one call at a time.
 	Repaired func(id string, repairs rules.List)
+	// Kept is called before Each for a deleted room whose earlier export has moved to path, one call at a time.
+	Kept func(id, path string)
 	// Revocations is called with the number of revocations that were copied.
 	Revocations func(n int, result Result)
 	// Files is called with the number of files that were copied for a room, one call at a time.
