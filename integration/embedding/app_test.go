@@ -31,6 +31,10 @@ func TestApp(t *testing.T) {
 		n.hasAlertMetrics(t, "weft_cluster_", "weft_checkpoint_", "weft_archive_", "weft_history_")
 		playFailures(t, &db, n)
 	})
+	t.Run("overlapping instances", func(t *testing.T) {
+		t.Parallel()
+		playOverlap(t, path)
+	})
 	t.Run("three nodes", func(t *testing.T) {
 		t.Parallel()
 		db, redis := storeserver.Postgres(t), freeAddress(t)

@@ -60,14 +60,24 @@ type node struct {
 	env                 []string
 }
 
+func newNode(t *testing.T, path string, env ...string) *node {
+	return &node{path: path, listen: freeAddress(t), admin: freeAddress(t), env: env}
+}
+
 func startNode(t *testing.T, path string, env ...string) *node {
 	t.Helper()
-	n := &node{path: path, listen: freeAddress(t), admin: freeAddress(t), env: env}
+	n := newNode(t, path, env...)
 	n.start(t)
 	return n
 }
 
 func (n *node) start(t *testing.T) {
+	t.Helper()
+	n.launch(t)
+	n.awaitReady(t)
+}
+
+func (n *node) launch(t *testing.T) {
 	t.Helper()
 	cmd := exec.Command(n.path)
 	cmd.Dir, cmd.Env = t.TempDir(), append([]string{"LISTEN=" + n.listen, "ADMIN_LISTEN=" + n.admin, "ORIGIN=" + origin}, n.env...)
@@ -79,9 +89,13 @@ func (n *node) start(t *testing.T) {
 			t.Logf("the log of %s:\n%s", n.listen, process.Log)
 		}
 	})
+}
+
+func (n *node) awaitReady(t *testing.T) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
-	must(t, process.Await(ctx, program.Ready(n.admin)))
+	must(t, n.Await(ctx, program.Ready(n.admin)))
 	poll.Until(t, "the app to listen", func() bool {
 		_, _, err := program.Get(ctx, "http://"+n.listen+"/login")
 		return err == nil

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -66,8 +67,22 @@ func run() error {
 		GossipListen:   os.Getenv("GOSSIP_LISTEN"),
 		GossipKey:      os.Getenv("GOSSIP_KEY"),
 	}
-	if config.Redis == "" { // a cluster has its log in Redis
+	if config.Redis == "" { // a cluster has its log in Redis, and gives each board one owner
 		config.DataDir = cmp.Or(os.Getenv("DATA_DIR"), "./data")
+		locked, err := lockDocuments(ctx, storageDB)
+		if err != nil {
+			return err
+		}
+		config.Storage = locked
+		holding, release := context.WithCancel(context.Background()) // outlasts the saves of server.Close
+		var keeping sync.WaitGroup
+		defer keeping.Wait()
+		defer release()
+		keeping.Go(func() {
+			if err := locked.keep(holding); err != nil {
+				log.Fatal(err) // a clean stop would go on acknowledging edits that it cannot save
+			}
+		})
 	}
 	server, err := weft.Open(ctx, config)
 	if err != nil {

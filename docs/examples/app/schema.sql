@@ -26,3 +26,9 @@ create table if not exists members (
     permission text not null check (permission in ('readonly', 'readwrite')),
     primary key (user_id, board_id)
 );
+
+-- The instance that may save boards, if there is no Redis. See lock.go.
+create table if not exists writer (
+    single boolean primary key default true check (single),
+    id     text not null
+);

@@ -6,7 +6,7 @@ import (
 	"regexp"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weftsync/weft"
 )
@@ -15,7 +15,13 @@ import (
 var isBoardID = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`).MatchString
 
 // documents is Weft's storage: the column doc of the table boards. It never adds a row.
-type documents struct{ db *pgxpool.Pool }
+type documents struct{ db querier }
+
+// querier is a pool or a transaction.
+type querier interface {
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
+}
 
 func (d documents) Load(ctx context.Context, id string) (doc *weft.Snapshot, err error) {
 	if !isBoardID(id) {
