@@ -117,33 +117,43 @@ await property('a change does not move to a new line that is alike', (story) => 
   assert.deepEqual(theirs.lines.toSorted(), [...replaced, marked].sort(), theirs.about)
 })
 
-await property('a line that both add at one place is there once', (story) => {
+await property('two blocks of lines at one place both stay whole, unless they are equal', (story) => {
   const { random } = story
   const base = story.words(1 + random.below(3))
   const place = random.below(base.length + 1)
-  const shared = story.words(1 + random.below(2))
-  const added = () => shared.toSpliced(random.below(shared.length + 1), 0, ...story.words(random.below(3)))
-  const [mine, theirs] = [base.toSpliced(place, 0, ...added()), base.toSpliced(place, 0, ...added())]
+  const vocabulary = story.words(3)
+  const [a, b] = [0, 1].map(() => Array.from({ length: 1 + random.below(3) }, () => random.pick(vocabulary)!))
+  const [mine, theirs] = [base.toSpliced(place, 0, ...a), base.toSpliced(place, 0, ...b)]
   const { lines, hasConflict, about } = story.merge(base, mine, theirs)
-  assert.deepEqual([lines.toSorted(), hasConflict], [[...new Set([...mine, ...theirs])].sort(), false], about)
+  const allowed = a.join() === b.join() ? [mine] : [base.toSpliced(place, 0, ...a, ...b), base.toSpliced(place, 0, ...b, ...a)]
+  assert.ok(!hasConflict && allowed.some((text) => text.join() === lines.join()), about)
   assert.deepEqual(story.merge(base, theirs, mine).lines, lines, about)
 })
 
-await property('words that both add at one place are there once', (story) => {
+await property('of two additions at one place, each is in the result or handed back, in one piece', (story) => {
   const { random, script } = story
-  const comma = script.space ? ', ' : '、'
-  const separator = script.space && random.oneIn(2) ? script.space : comma
-  const base = story.words(2 + random.below(3))
-  const place = random.below(base.length + 1)
-  const shared = story.words(1 + random.below(2))
-  const added = () => shared.toSpliced(random.below(shared.length + 1), 0, ...story.words(random.below(3)))
-  const [mine, theirs] = [base.toSpliced(place, 0, ...added()), base.toSpliced(place, 0, ...added())]
-  if (random.oneIn(2)) mine.unshift(story.word())
-  if (random.oneIn(2)) theirs.push(story.word())
-  const [old, a, b] = [base, mine, theirs].map((words) => [words.join(separator)])
-  const { lines, hasConflict, about } = story.merge(old, a, b)
-  assert.deepEqual([lines[0].split(separator).sort(), hasConflict], [[...new Set([...mine, ...theirs])].sort(), false], about)
-  assert.deepEqual(story.merge(old, b, a).lines, lines, about)
+  const { space } = script
+  const old = story.words(random.below(4))
+  const place = random.below(old.length + 1)
+  const wordsFollow = place < old.length
+  const bullet = random.oneIn(3) ? '- ' : ''
+  const period = old.length > 0 && random.oneIn(2) ? script.period : ''
+  const above = story.words(random.below(2))
+  const below = story.words(random.below(2))
+  // Few words make the two additions share some. At the end of a line, they may go on in new lines.
+  const vocabulary = story.words(3)
+  const separators = wordsFollow || period ? [space] : [space, space, '\n']
+  const next = () => random.pick(separators)! + random.pick(vocabulary)!
+  const [a, b] = [0, 1].map(() => random.pick(vocabulary)! + Array.from({ length: random.below(4) }, next).join(''))
+  const lineWith = (...added: string[]) => bullet + old.toSpliced(place, 0, ...added).join(space) + period
+  const textWith = (...added: string[]) => [...above, ...lineWith(...added).split('\n'), ...below]
+
+  const { lines, lost, hasConflict, about } = story.merge(textWith(), textWith(a), textWith(b))
+  if (a === b) return assert.deepEqual([lines, hasConflict], [textWith(a), false], about)
+  if (wordsFollow) return assert.deepEqual([lines, lost], [textWith(b), lineWith(a)], about)
+  const allowed = [space, '\n' + bullet, '\n'].flatMap((gap) => [textWith(a + gap + b), textWith(b + gap + a)])
+  assert.ok(!hasConflict && allowed.some((text) => text.join() === lines.join()), about)
+  assert.deepEqual(story.merge(textWith(), textWith(b), textWith(a)).lines, lines, about)
 })
 
 const valueForms = ['#:#', '#-#-#', '#.#', '#,#', '$#', '#%', '#/#', 'v#.#.#', 'a#@b#.org', '#km', '#x#', '#万#千', '(#)#', '#–#']
@@ -192,18 +202,14 @@ await property("a conflict keeps the room's whole sentence, and hands back the u
   assert.deepEqual([lines, lost], [linesOf(theirs.with(changedByMe, mine[changedByMe])), story.sentence(mine[contested])], about)
 })
 
-await property('two people who only add words both keep them, with their spaces', (story) => {
+await property('two people who add words at different places or at the end both keep them, with their spaces', (story) => {
   const { random, script } = story
-  const base = Array.from({ length: 1 + random.below(2) }, () => story.words(1 + random.below(4)))
-  function withAdditions(): string[][] {
-    const lines = base.map((words) => [...words])
-    for (let n = random.below(3); n >= 0; n--) {
-      const words = random.pick(lines)!
-      words.splice(random.below(words.length + 1), 0, ...story.words(1 + random.below(2)))
-    }
-    return lines
-  }
-  const [mine, theirs] = [withAdditions(), withAdditions()]
+  const base = Array.from({ length: 1 + random.below(2) }, () => story.words(1 + random.below(3)))
+  const added = () => story.words(random.oneIn(2) ? 0 : 1 + random.below(2))
+  const myPlaces = new Set(base.flat().filter(() => random.oneIn(2)))
+  const withAdditions = (isMine: boolean) =>
+    base.map((words) => [...words.flatMap((word) => (myPlaces.has(word) === isMine ? [...added(), word] : [word])), ...added()])
+  const [mine, theirs] = [withAdditions(true), withAdditions(false)]
   const linesOf = (lines: string[][]) => lines.map((words) => story.sentence(words))
   const { lines, hasConflict, about } = story.merge(linesOf(base), linesOf(mine), linesOf(theirs))
   assert.deepEqual([hasConflict, lines.length], [false, base.length], about)

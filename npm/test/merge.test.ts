@@ -36,32 +36,36 @@ const merges = [
   ['a deleted space, and a word after it', 'one ', 'one', 'one two', 'one two'],
   ['two words for a blank note', '', 'mine', 'theirs', 'mine theirs'],
   ['two answers of which one begins with the other', 'Budget:', 'Budget: 150', 'Budget: 15', 'Budget: 15 150'],
-  ['two answers that begin with the same word', 'Next:', 'Next: call', 'Next: call Bob', 'Next: call Bob'],
-  ['a word that both add', 'It is ready', 'It is not ready', 'It is not yet ready', 'It is not yet ready'],
-  ['a word that both add, after another', 'It is ready', 'It is not ready', 'It is still not ready', 'It is still not ready'],
-  ['a word that both add, each with another', 'It is ready', 'It is really not ready', 'It is not yet ready', 'It is really not yet ready'],
-  ['a word that both add, before a changed one', 'It is ready', 'It is not yet ready', 'It is not done', 'It is not yet done'],
+  ['two answers that begin with the same word', 'Next:', 'Next: call', 'Next: call Bob', 'Next: call call Bob'],
+  ['two answers that end alike', 'Trip?', 'Trip? Anna can come', 'Trip? Ben can not come', 'Trip? Anna can come Ben can not come'],
+  ['an answer and its opposite', 'Vote:', 'Vote: I agree', 'Vote: I do not agree', 'Vote: I agree I do not agree'],
+  ['two names with one surname', 'Names:', 'Names: Li Wei', 'Names: Li Na', 'Names: Li Na Li Wei'],
+  ['two answers before the next sentence', 'Who comes? Ask.', 'Who comes? I do. Ask.', 'Who comes? I do not. Ask.', 'Who comes? I do not. I do. Ask.'],
+  ['two answers on an empty bullet', 'Vote\n- ', 'Vote\n- I agree', 'Vote\n- I do not agree', 'Vote\n- I agree I do not agree'],
+  ['a word that both add', 'It is ready', 'It is not ready', 'It is not ready now', 'It is not ready now'],
+  ['a word that both add, once with a space after it', 'Go', 'Go today', 'Go today ', 'Go today '],
   ['a word that both add, after a changed one', 'It is ready', 'It is not ready', 'It was not ready', 'It was not ready'],
-  ['a word that both add, once in bold', 'It is ready', 'It is <b>not</b> ready', 'It is not yet ready', 'It is <b>not</b> yet ready'],
-  ['a word that both add, once with a mark', 'Go', 'Go today!', 'Go today please', 'Go today please!'],
-  ['a word that begins like the other', 'It is ready', 'It is not ready', 'It is notably ready', 'It is not notably ready'],
-  ['an item that both add', 'milk', 'milk, eggs, tea', 'milk, eggs, jam', 'milk, eggs, jam, tea'],
-  ['an item that both add in the middle', 'milk, bread', 'milk, tea, eggs, bread', 'milk, jam, eggs, bread', 'milk, jam, tea, eggs, bread'],
-  ['an item that both add in Japanese', '牛乳', '牛乳、卵', '牛乳、卵、パン', '牛乳、卵、パン'],
+  ['a word that both add, before a changed one', 'It is ready', 'It is not ready', 'It is not done', 'It is not done'],
+  ['two lists that share an item', 'milk', 'milk, eggs, tea', 'milk, eggs, jam', 'milk, eggs, jam, eggs, tea'],
+  ['two lists that share an item in Japanese', '牛乳', '牛乳、卵', '牛乳、卵、パン', '牛乳、卵、卵、パン'],
   ['two items that begin alike', 'milk', 'milk, green tea', 'milk, green beans', 'milk, green beans, green tea'],
   ['two items after "and"', 'Buy milk', 'Buy milk and eggs', 'Buy milk and bread', 'Buy milk and bread and eggs'],
-  ['a sentence that both add', 'Done.', 'Done. Call Ada. Book it.', 'Done. Call Ada. Buy tea.', 'Done. Call Ada. Book it. Buy tea.'],
+  ['two additions that share a sentence', 'Done.', 'Done. Call Ada. Book it.', 'Done. Call Ada. Buy tea.', 'Done. Call Ada. Book it. Call Ada. Buy tea.'],
   ['two phrases that share a word by chance', 'Go', 'Go when the bus comes', 'Go if the sun shines', 'Go if the sun shines when the bus comes'],
   ['two texts for a blank note that begin alike', '', 'I agree', 'I object', 'I agree I object'],
   ['two numbers that begin with the same group', 'Budget:', 'Budget: 15', 'Budget: 15 000', 'Budget: 15 15 000'],
   ['two amounts of one thing', 'Buy', 'Buy 2 eggs', 'Buy 3 eggs', 'Buy 2 eggs 3 eggs'],
   ['two dates with one day', 'Due', 'Due 3 March', 'Due 3 April', 'Due 3 April 3 March'],
-  ['two runs of which one begins with the other', '我们开会', '我们明天开会', '我们明天下午开会', '我们明天明天下午开会'],
-  ['a line that both add', 'milk', 'milk\neggs', 'milk\neggs\njam', 'milk\neggs\njam'],
-  ['lines that both add, in two orders', 'milk', 'milk\neggs\njam', 'milk\njam\neggs', 'milk\neggs\njam'],
+  ['a line that both add', 'milk', 'milk\neggs', 'oat milk\neggs', 'oat milk\neggs'],
+  ['blocks that end alike', 'Lunch', 'Lunch\nAnna\nyes', 'Lunch\nBen\nyes', 'Lunch\nAnna\nyes\nBen\nyes'],
+  ['blocks that end alike, beside a deleted line', 'Lunch\ntbd', 'Lunch\ntbd\nAnna\nyes', 'Lunch\nBen\nyes', 'Lunch\nBen\nyes\nAnna\nyes'],
+  ['two blocks of which one begins with the other', 'milk', 'milk\neggs', 'milk\neggs\njam', 'milk\neggs\neggs\njam'],
   ['blocks that share lines by chance', 'Vote', 'Vote\nAnna\nyes\nBen\nno', 'Vote\nCarl\nno\nDora\nyes', 'Vote\nAnna\nyes\nBen\nno\nCarl\nno\nDora\nyes'],
-  ['a line that both add to a blank note', '', 'tea\neggs', 'jam\neggs', 'jam\ntea\neggs'],
-  ['a line that both add to a numbered list', '1. milk', '1. milk\n2. eggs', '1. milk\n2. jam\n3. eggs', '1. milk\n2. jam\n3. eggs'],
+  ['two blocks for a blank note', '', 'Anna\nyes', 'Ben\nyes', 'Anna\nyes\nBen\nyes'],
+  ['two blocks with blank lines for a blank note', '', 'Anna\n\nyes', 'Ben\n\nyes', 'Anna\n\nyes\n\nBen\n\nyes'],
+  ['two blocks on an empty bullet', 'Lunch\n- ', 'Lunch\n- Anna\n- yes', 'Lunch\n- Ben\n- yes', 'Lunch\n- Anna\n- yes\n- Ben\n- yes'],
+  ['two blocks that begin in an old line', 'Lunch:', 'Lunch: Anna\nyes', 'Lunch: Ben\nyes', 'Lunch: Anna\nyes\nBen\nyes'],
+  ['words for a line, and a block that begins in it', 'milk', 'milk DONE', 'milk 2l\ntea', 'milk DONE 2l\ntea'],
   ['a line that both add, beside a deleted one', 'milk\ntea\nrice', 'milk\ntea\nrice\neggs', 'milk\neggs', 'milk\neggs'],
   ['two lines that begin alike', 'milk', 'milk\neggs', 'milk\neggs and jam', 'milk\neggs\neggs and jam'],
   ['a moved line that has gained a word', 'Fix login bug\nBook', 'Fix login bug DONE\nBook', 'Book\nFix the login bug', 'Book\nFix the login bug DONE'],
@@ -84,7 +88,6 @@ const merges = [
   ['two runs, one with its letters in a new order', 'あしたはうみ、いく', 'うしみはあた、いく', 'あしたはうみ、くる', 'うしみはあた、くる'],
   ['an addition in Thai that begins like the next run', 'ไป กับแม่', 'ไปกินข้าวกลางวัน กับแม่', 'ฉันไป กับแม่', 'ฉันไปกินข้าวกลางวัน กับแม่'],
   ['an addition in Thai that repeats the next word', 'ซื้อ นมและไข่', 'ซื้อนม นมและไข่', 'ฉันซื้อ นมและไข่', 'ฉันซื้อนม นมและไข่'],
-  ['two numbers for one blank in a run', '预算元', '预算三百元', '预算五百元', '预算三百 五百元'],
 ]
 
 for (const [name, ...texts] of merges) {
@@ -96,6 +99,11 @@ for (const [name, ...texts] of merges) {
 }
 
 const conflicts = [
+  ['two additions before old words', 'It is ready', 'It is not ready', 'It is not yet ready'],
+  ['two additions before old words, of which one is changed', 'It is ready', 'It is not yet ready', 'It is not done'],
+  ['two items amid a list in one line', 'milk, bread', 'milk, tea, bread', 'milk, jam, bread'],
+  ['two additions at one place of a run', '我们开会', '我们明天开会', '我们明天下午开会'],
+  ['two numbers for one blank in a run', '预算元', '预算三百元', '预算五百元'],
   ['a time', '10:30', '11:30', '10:45'],
   ['a date', '2027-01-28', '2027-02-03', '2027-01-31'],
   ['additions to a number with spaces', 'Budget 500', 'Budget 1 500', 'Budget 500 000'],
@@ -184,6 +192,12 @@ for (const [name, base, replaced] of replacedLines) {
 await test("a paragraph's alignment is merged apart from its words", () => {
   const right = '<p style="text-align: right;">'
   assert.equal(mergeText(p('a\nb'), `${right}a</p>${right}b</p>`, p('b c\na'), html).text, `${right}b c</p>${right}a</p>`)
+})
+
+await test('two additions on an empty item of a list both stay whole', () => {
+  const list = (...items: string[]) => `<ul>${items.map((item) => `<li><p>${item}</p></li>`).join('')}</ul>`
+  assert.equal(mergeText(list('tea', ''), list('tea', 'Li Wei'), list('tea', 'Li Na'), html).text, list('tea', 'Li Na Li Wei'))
+  assert.equal(mergeText(list(''), list('Anna', 'yes'), list('Ben', 'yes'), html).text, list('Anna', 'yes', 'Ben', 'yes'))
 })
 
 await test('a merge that does not fit keeps the text of the room', () => {

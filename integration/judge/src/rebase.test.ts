@@ -213,6 +213,49 @@ for (const [delay, seeds, { name, first, second, text }] of [[0, 10, inEnglish],
   })
 }
 
+/** Lets two pages write at once, and returns what each shows in the end. The first page's write reaches the room first. */
+async function crossingWrites(base: string, texts: string[]): Promise<unknown[]> {
+  const tabs = [await editorTab(), await editorTab()]
+  let timestamp = 2
+  for (const [n, tab] of tabs.entries()) {
+    tab.others(says(base))
+    tab.frame()
+    await tab.type(texts[n])
+  }
+  for (let round = 0; round < 100; round++) {
+    for (const tab of tabs) {
+      for (const { type, messageId, documentPatches } of tab.sent.splice(0)) {
+        if (type === 'ping') tab.hear({ type: 'pong' })
+        if (!documentPatches) continue
+        const change = { timestamp: ++timestamp, messageId }
+        for (const other of tabs) other.hear(other === tab ? { ...change, type: 'ack' } : { ...change, type: 'patch', clientId: 'page', documentPatches })
+      }
+      tab.frame()
+    }
+    await pass(50)
+  }
+  const shown = tabs.map((tab) => [tab.shows(), tab.client.state.status, ...tab.events.map(({ words }) => words)])
+  for (const tab of tabs) await tab.client.close()
+  return shown
+}
+
+for (const [base, a, b, both] of [
+  ['Trip?', ' Anna can come', ' Ben can not come', 'Trip? Anna can come Ben can not come'],
+  ['Vote:', ' I agree', ' I do not agree', 'Vote: I agree I do not agree'],
+  ['Names:', ' Li Wei', ' Li Na', 'Names: Li Na Li Wei'],
+  ['Lunch', '\nAnna\nyes', '\nBen\nyes', 'Lunch\nAnna\nyes\nBen\nyes'],
+  ['Vote:', ' yes', ' yes', 'Vote: yes'],
+]) {
+  await test(`two additions that cross on their way both stay whole: ${JSON.stringify(both)}`, async () => {
+    for (const texts of [[base + a, base + b], [base + b, base + a]]) assert.deepEqual(await crossingWrites(base, texts), [[both, 'saved'], [both, 'saved']])
+  })
+}
+
+await test('of two additions before old words that cross on their way, the later one is handed back', async () => {
+  for (const [first, second] of [['It is not ready', 'It is not yet ready'], ['It is not yet ready', 'It is not ready']])
+    assert.deepEqual(await crossingWrites('It is ready', [first, second]), [[first, 'saved'], [first, 'saved', second]])
+})
+
 await test('words that overlap, or whose note is gone, come in an event', async () => {
   for (const [missed, rule, words] of [[says('one six'), 'conflict', 'one three'], [{ 'n/text': { _exists: false } }, 'deleted', 'one three']] as const) {
     const tab = await editorTab()

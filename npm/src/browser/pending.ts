@@ -137,9 +137,14 @@ export class Pending {
     this.#sealedUpTo = this.#lastNumber
   }
 
-  /** Reports whether the room may have an edit. Another tab sends a sealed edit without telling this one. */
+  /** Reports whether another tab may send an edit without telling this one. */
+  isSealed(edit: Edit): boolean {
+    return edit.tab === this.tab && edit.number <= this.#sealedUpTo
+  }
+
+  /** Reports whether the room may have an edit. */
   mayBeSent(edit: Edit): boolean {
-    return edit.sentAt !== undefined || (edit.tab === this.tab && edit.number <= this.#sealedUpTo)
+    return edit.sentAt !== undefined || this.isSealed(edit)
   }
 
   #isFull(edit: Edit, patch: Patch): boolean {

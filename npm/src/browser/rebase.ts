@@ -135,8 +135,11 @@ function runsOf(edits: Edit[]): TextChange[][] {
   return runs
 }
 
-/** Merges the room's changes of texts into the pending edits, also into those that are in flight. */
-export function mergeTexts(pending: Pending, validText: ValidText): void {
+/**
+ * Merges the room's changes of texts into the pending edits, also into those that are in flight. The room's text cannot build on an edit
+ * that `isOnItsWay`, however alike the two are.
+ */
+export function mergeTexts(pending: Pending, validText: ValidText, isOnItsWay: (edit: Edit) => boolean): void {
   for (const run of runsOf(pending.edits)) {
     const { edit, key, field, base } = run[0]!
     const last = run.at(-1)!
@@ -145,7 +148,7 @@ export function mergeTexts(pending: Pending, validText: ValidText): void {
     if (typeof theirs !== 'string' || theirs === base) continue
     // The room's text continues the user's only if it has a text that this page has sent, perhaps with other people's changes on top.
     const sent = run
-      .filter((change) => pending.mayBeSent(change.edit))
+      .filter((change) => pending.mayBeSent(change.edit) && !isOnItsWay(change.edit))
       .map((change) => change.edit.sentTexts?.[key] ?? { base, mine: change.mine })
     if (sent.some(({ mine }) => mine === theirs)) continue // only an ack is missing
     const stored = sent

@@ -100,7 +100,7 @@ export class Session {
     if (m.documentPatches && this.live) {
       this.#turns.onWrite(m.documentPatches, m.clientId)
       pending.confirmed.apply(m.documentPatches, m.timestamp, !m.clientId)
-      mergeTexts(pending, this.#turns.validText)
+      mergeTexts(pending, this.#turns.validText, this.#isOnItsWay)
     } else if (m.documentPatches && !m.clientId) {
       this.#missed.push(...m.documentPatches)
     }
@@ -160,7 +160,13 @@ export class Session {
     if (waiting.length === 0) return
     dropUndoneChanges(pending, waiting, this.#turns.validText)
     dropMovesIntoDeletedFrames(pending, waiting)
-    mergeTexts(pending, this.#turns.validText)
+    mergeTexts(pending, this.#turns.validText, this.#isOnItsWay)
+  }
+
+  /** Reports whether the room has yet to apply an edit that was sent. Its ack would have come before any later change. */
+  readonly #isOnItsWay = (edit: Edit): boolean => {
+    const { pending } = this.owner
+    return this.#inFlight.get(editIdOf(edit))?.isResend === false && edit.tab === pending.tab && !pending.isSealed(edit)
   }
 
   /** Sends the next piece of the resync response. The room accepts one piece for each `reconnect`. */

@@ -1,6 +1,6 @@
 // Finds out what has become of each passage of a text in another version.
 import { atomsOf, plainTextOf } from './atoms.js'
-import type { Passage } from './atoms.js'
+import type { Forms, Passage } from './atoms.js'
 import { matchesOf } from './diff.js'
 import { lookAlike, wordsIn } from './words.js'
 
@@ -8,8 +8,8 @@ import { lookAlike, wordsIn } from './words.js'
 export type Insertion = number | Passage
 
 export interface Alignment {
-  /** By index in the base, the passage's new form, unless it is gone. If it was split, this has all of its parts. */
-  forms: (Passage | undefined)[]
+  /** The form of a passage that was split has all of its parts. */
+  forms: Forms
   /** By index in the base, what has arrived before that passage. The last entry is for the end of the text. */
   insertions: Insertion[][]
   /** The indexes of the passages that share a form with the passage before them. */
@@ -146,16 +146,14 @@ class Pairing {
     return true
   }
 
-  /**
-   * Pairs the remaining passages that stand in the same place: blank ones with each other, and then rewritten ones. A passage that the other version
-   * has too is preferred, so that both versions have it in the same place.
-   */
-  pairRest(isInOther: (j: number) => boolean): void {
+  /** Pairs the remaining passages that stand in the same place: blank ones with each other, and then rewritten ones. */
+  pairRest(): void {
     for (const onlyBlank of [true, false]) {
       const free = this.#freeNext().filter((j) => !onlyBlank || this.next[j]!.length === 0)
       for (const i of this.#freeOld().filter((i) => !onlyBlank || this.old[i]!.length === 0)) {
-        const inPlace = free.filter((j) => !this.#crosses(i, j))
-        const found = inPlace.find(isInOther) ?? inPlace[0]
+        // People write on at a blank last line, so a blank line amid their new ones is new too.
+        const mustBeLast = onlyBlank && i === this.old.length - 1
+        const found = free.find((j) => !this.#crosses(i, j) && (!mustBeLast || j === this.next.length - 1))
         if (found === undefined) continue
         this.add(i, found)
         free.splice(0, free.indexOf(found) + 1)
@@ -164,25 +162,26 @@ class Pairing {
   }
 }
 
-function pairsOf(base: Passage[], version: Passage[], other: Passage[]): Pair[] {
-  const textOf = ({ body }: Passage) => plainTextOf(body).trim()
-  const old = base.map(({ body }) => wordsIn(body))
-  const next = version.map(({ body }) => wordsIn(body))
+function pairsOf(base: Passage[], version: Passage[]): Pair[] {
+  // A tag of a list or a table has no text, and must not be taken for a blank line.
+  const tagOf = ({ lead, body }: Passage) => (body.length > 0 ? '' : (/^<(?!\/p>\s*<|p\b|br\b).*/.exec(lead[0]?.key ?? '')?.[0] ?? ''))
+  const textOf = (passage: Passage) => tagOf(passage) || plainTextOf(passage.body).trim()
+  const wordsOf = (passage: Passage) => (tagOf(passage) ? [tagOf(passage)] : wordsIn(passage.body))
+  const old = base.map(wordsOf)
+  const next = version.map(wordsOf)
   const pairing = new Pairing(old, next)
   // A passage that has only gained words may look like its neighbor, but it has not moved.
   const onlyAdds = old.length === next.length && old.every((words, i) => matchesOf(words, next[i]!).length === words.length)
   for (const [i, j] of onlyAdds ? old.map((_, i) => [i, i] as const) : matchesOf(base.map(textOf), version.map(textOf))) pairing.add(i, j)
   pairing.pairSimilar()
   pairing.pairNeighbors()
-  const otherTexts = new Set(other.map(textOf).filter(Boolean))
-  pairing.pairRest((j) => otherTexts.has(textOf(version[j]!)))
+  pairing.pairRest()
   return pairing.pairs
 }
 
-/** Aligns a version with the base. `other` is the version with which it will be merged. */
-export function align(base: Passage[], version: Passage[], other: Passage[]): Alignment {
+export function align(base: Passage[], version: Passage[]): Alignment {
   const { forms, insertions, joined }: Alignment = { forms: [], insertions: [[], ...base.map(() => [])], joined: new Set() }
-  const pairAt = new Map(pairsOf(base, version, other).map((pair) => [pair.start, pair]))
+  const pairAt = new Map(pairsOf(base, version).map((pair) => [pair.start, pair]))
   let position = 0
   for (let j = 0; j < version.length; j = pairAt.get(j)?.end ?? j + 1) {
     const passage = version[j]!

@@ -24,6 +24,9 @@ export interface Passage {
   body: Atom[]
 }
 
+/** By index in the base, what has become of each passage. One that is gone has no form. */
+export type Forms = (Passage | undefined)[]
+
 const unspaced = String.raw`\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}\p{sc=Lao}\p{sc=Khmer}\p{sc=Myanmar}ー`
 const hanNumerals = '〇零一二三四五六七八九十百千万萬亿億兆两兩廿卅壹贰貳叁參肆伍陆陸柒捌玖拾佰仟'
 const wordCharacter = String.raw`(?:[\p{N}${hanNumerals}]|(?![${unspaced}])\p{L})\p{M}*`
@@ -60,14 +63,18 @@ export const isUnspaced = ({ text }: Atom): boolean => hasUnspaced.test(text) ||
 export const plainTextOf = (atoms: Atom[]): string => atoms.map(({ text }) => text).join('')
 export const areEqual = (a?: Atom[], b?: Atom[]): boolean => a?.length === b?.length && (a ?? []).every(({ key }, i) => key === b![i]!.key)
 
+export function trimSpaces(atoms: Atom[]): Atom[] {
+  const kinds = atoms.map(({ kind }) => kind === 'space')
+  return atoms.slice(kinds.indexOf(false), kinds.lastIndexOf(false) + 1)
+}
+
 /** Orders two texts by their words, and then by their markup. */
 export function compareTexts(a: Atom[], b: Atom[]): number {
   const [first = '', second = ''] = [a, b].map((atoms) => `${plainTextOf(atoms)}\0${atoms.map(({ key }) => key).join('')}`)
   return Number(first > second) - Number(first < second)
 }
 
-export const atomsOf = (passages: (Passage | undefined)[]): Atom[] =>
-  passages.flatMap((passage) => (passage ? [...passage.lead, ...passage.body] : []))
+export const atomsOf = (passages: Forms): Atom[] => passages.flatMap((passage) => (passage ? [...passage.lead, ...passage.body] : []))
 
 function kindOf(text: string): Atom['kind'] {
   if (text.endsWith('\n')) return 'break'

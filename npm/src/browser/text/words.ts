@@ -1,10 +1,9 @@
 // Merges two versions of a sentence, or finds that they conflict.
-import { areEqual, compareTexts, isBlank, isTerminator, isUnspaced, isWord, plainTextOf } from './atoms.js'
+import { areEqual, compareTexts, isBlank, isTerminator, isUnspaced, isWord, plainTextOf, trimSpaces } from './atoms.js'
 import type { Atom } from './atoms.js'
 import { hunksOf, matchesOf, trimHunk } from './diff.js'
 import type { Hunk } from './diff.js'
 import { areBound, gapBetween, isClauseMark, isClosingMark, isWordBoundary } from './runs.js'
-import { uniteAdditions } from './shared.js'
 import { areDigitGroups, isNumber, numberAt, valueAround } from './values.js'
 import type { Range } from './values.js'
 
@@ -24,6 +23,9 @@ export interface Change {
 }
 
 const isKatakana = (atom?: Atom) => /^\p{sc=Katakana}/u.test(atom?.text ?? '')
+
+/** An emoji or a currency sign says as much as a word. */
+const hasMeaning = (atom: Atom) => isWord(atom) || (atom.kind === 'sign' && !/^\p{P}/u.test(atom.text))
 
 const isOnlyMarks = (atoms: Atom[]) => !atoms.every(isBlank) && atoms.every((atom) => isBlank(atom) || isClauseMark(atom))
 
@@ -160,40 +162,48 @@ function inOrder(a: Change, b: Change): number {
   return a.from - b.from || a.to - b.to || rankOf(a) - rankOf(b) || compareTexts(a.atoms, b.atoms)
 }
 
-/** Returns one change for two of different sides, if only spaces lie between them and they add the same words. */
-function united(base: Atom[], first: Change, second: Change): Change | undefined {
-  const between = base.slice(first.to, second.from)
-  if (between.some(({ kind }) => kind !== 'space')) return undefined
-  if ([first, second].some(({ from, to, isWholeWords }) => from === to && !isWholeWords)) return undefined
-  const atoms = uniteAdditions(
-    { atoms: [...first.atoms, ...between], replaces: first.from < first.to },
-    { atoms: second.atoms, replaces: second.from < second.to },
-    base.every(isBlank),
-  )
-  return atoms && { ...first, to: second.to, atoms }
+/** Returns the whole words that a change adds at one of its edges. A replacement adds those that it has more than it replaces. */
+function additionAt(edge: 'start' | 'end', base: Atom[], { from, to, atoms, isWholeWords }: Change): Atom[] {
+  if (from === to) return isWholeWords ? atoms : []
+  const replaced = base.slice(from, to).filter(isWord).length
+  const words = [...atoms.keys()].filter((index) => isWord(atoms[index]!))
+  if (replaced === 0 || words.length <= replaced) return []
+  return edge === 'start' ? atoms.slice(0, words.at(-replaced)) : atoms.slice(words[replaced - 1]! + 1)
 }
 
-/** Returns the changes of both sides in their order. */
-function interleave(base: Atom[], mine: Change[], theirs: Change[]): Change[] {
-  const changes: Change[] = []
-  let previous: Change | undefined
-  for (const change of [...mine, ...theirs].sort(inOrder)) {
-    const followsOtherSide = previous !== undefined && mine.includes(previous) !== mine.includes(change)
-    const both = followsOtherSide ? united(base, changes.at(-1)!, change) : undefined
-    if (both) changes.pop()
-    changes.push(both ?? change)
-    previous = change
+function wordsFollowInSentence(base: Atom[], index: number): boolean {
+  const next = base.slice(index).find((atom) => hasMeaning(atom) || isTerminator(atom) || atom.kind === 'break')
+  return next !== undefined && hasMeaning(next)
+}
+
+/**
+ * Returns the changes of both sides in their order. Of two equal additions at one place, only the second stays. If they differ and old
+ * words follow, they conflict, since those words would go on from only one of them.
+ */
+function interleave(base: Atom[], mine: Change[], theirs: Change[]): Change[] | undefined {
+  const sorted = [...mine, ...theirs].sort(inOrder)
+  const changes = [...sorted]
+  for (const [index, first] of sorted.entries()) {
+    const second = sorted[index + 1]
+    if (!second || mine.includes(first) === mine.includes(second) || skipSpaces(base, first.to, 1) < second.from) continue
+    const added = additionAt('end', base, first)
+    const addedNext = additionAt('start', base, second)
+    if (added.every(isBlank) || addedNext.every(isBlank)) continue
+    if (areEqual(trimSpaces(added), trimSpaces(addedNext))) changes[index] = { ...first, atoms: first.atoms.slice(0, -added.length) }
+    else if (wordsFollowInSentence(base, second.from)) return undefined
   }
-  return changes
+  return changes.filter(({ from, to, atoms }) => from < to || atoms.length > 0)
 }
 
 /** Returns the base with the changes of both sides, or nothing if any two of them conflict. */
 export function withChanges(base: Atom[], mine: Change[], theirs: Change[]): Atom[] | undefined {
   const onlyMine = mine.filter((a) => !theirs.some((b) => a.from === b.from && a.to === b.to && areEqual(a.atoms, b.atoms)))
   if (onlyMine.some((a) => theirs.some((b) => conflict(base, a, b)))) return undefined
+  const changes = interleave(base, onlyMine, theirs)
+  if (!changes) return undefined
   const result: Atom[] = []
   let last: Change | undefined
-  for (const change of interleave(base, onlyMine, theirs)) {
+  for (const change of changes) {
     result.push(...base.slice(last?.to ?? 0, change.from))
     const followsChange = last?.to === change.from
     if (followsChange) result.push(...gapBetween(result.at(-1), change.atoms[0] ?? base[change.to]))
@@ -214,10 +224,9 @@ export function listNumberLength(atoms: Atom[]): number {
 
 /** Returns the words by which a passage is recognized. An item's number is none of them, since it changes when the item moves. */
 export function wordsIn(atoms: Atom[]): string[] {
-  const isSymbol = ({ kind, text }: Atom) => kind === 'sign' && !/^\p{P}/u.test(text)
   return atoms
     .slice(listNumberLength(atoms))
-    .filter((atom) => isWord(atom) || isSymbol(atom))
+    .filter(hasMeaning)
     .map(({ text }) => text)
 }
 
