@@ -131,9 +131,9 @@ archive:
 
 # The files of rooms, such as images.
 files:
-  # -- Let clients and backends store files. They are kept on the volume or in the archive, which `mode: cluster` then needs.
+  # -- (bool) Let clients and backends store files, on the volume or in the archive. By default they are on, except in a cluster without an archive.
   # Their limits go into `settings`: `max-file-bytes`, `max-room-file-bytes` and `max-uploads-per-minute`.
-  enabled: false
+  enabled: null
 
 # Gossip encryption (`mode: cluster`).
 gossip:

@@ -121,3 +121,30 @@ func TestMinReadySeconds(t *testing.T) {
 		}
 	}
 }
+
+// The published client has its token in the URL.
+func TestProfilesKeepQueriesOutOfLogs(t *testing.T) {
+	ingress := one[networking.Ingress](t, installBehind(t, "nginx", "{}"), "Ingress")
+	if got := ingress.Annotations["nginx.ingress.kubernetes.io/enable-access-log"]; got != "false" {
+		t.Errorf("enable-access-log is %q", got)
+	}
+	type backendConfig struct {
+		Spec struct{ Logging struct{ Enable *bool } }
+	}
+	if on := one[backendConfig](t, installBehind(t, "gke", "{}"), "BackendConfig", fullname+"-gke").Spec.Logging.Enable; on == nil || *on {
+		t.Error("the BackendConfig leaves the access log on")
+	}
+	for _, c := range []struct{ profile, given, want string }{
+		{"nginx", "{}", "error-log-level"},
+		{"nginx", "ingress: {enabled: false}", "cannot configure"},
+		{"gke", "{}", "The BackendConfig turns"},
+		{"gke", "ingress: {enabled: false}", "GCPBackendPolicy"},
+		{"envoy", "{}", "EnvoyProxy"},
+		{"alb", "{}", "ALB's access log"},
+		{"generic", "{}", "cannot configure"},
+	} {
+		if notes := installBehind(t, c.profile, c.given).notes; !strings.Contains(notes, c.want) {
+			t.Errorf("%+v: the notes are:\n%s", c, notes)
+		}
+	}
+}

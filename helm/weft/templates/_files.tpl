@@ -1,7 +1,10 @@
-{{/* The rooms' files. `--reuse-values` supplies no values for them after a release without them. */}}
+{{/* The rooms' files. Unless `files.enabled` is set, they are on wherever they have a place. */}}
 
 {{- define "weft.filesEnabled" -}}
-{{- if get (.Values.files | default dict) "enabled" }}true{{ end }}
+{{- $enabled := get (.Values.files | default dict) "enabled" }}
+{{- if kindIs "bool" $enabled }}
+{{- if $enabled }}true{{ end }}
+{{- else if or (not (include "weft.clustered" .)) (include "weft.archived" .) }}true{{ end }}
 {{- end }}
 
 {{- define "weft.checkFiles" -}}

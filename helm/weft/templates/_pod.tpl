@@ -174,10 +174,8 @@
   value: {{ . | quote }}
 {{- end }}
 {{- include "weft.claimEnv" . }}
-{{- if include "weft.filesEnabled" . }}
 - name: WEFT_FILES
-  value: "true"
-{{- end }}
+  value: {{ include "weft.filesEnabled" . | default "false" | quote }}
 {{- include "weft.archiveEnv" . }}
 {{- $archive := fromYaml (include "weft.archive" .) }}
 {{- with $archive.interval }}

@@ -77,6 +77,7 @@ ingress:
   nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
   nginx.ingress.kubernetes.io/proxy-send-timeout: "3600"
   nginx.ingress.kubernetes.io/proxy-next-upstream: error timeout http_503
+  nginx.ingress.kubernetes.io/enable-access-log: "false"
   {{- if include "weft.filesEnabled" . }}
   nginx.ingress.kubernetes.io/proxy-body-size: "0"
   nginx.ingress.kubernetes.io/proxy-request-buffering: "off"

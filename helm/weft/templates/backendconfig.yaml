@@ -9,6 +9,9 @@ spec:
     type: HTTP
     port: 8080
     requestPath: /readyz
+  # The published client has its token in the URL.
+  logging:
+    enable: false
   timeoutSec: 86400
   connectionDraining:
     drainingTimeoutSec: {{ include "weft.deregistrationSeconds" . }}
