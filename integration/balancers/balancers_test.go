@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/coder/websocket"
 
 	"github.com/weftsync/weft/integration/local"
 	"github.com/weftsync/weft/internal/canvas"
@@ -118,7 +121,7 @@ func uploadAndDownload(t *testing.T, addr string) {
 	}
 }
 
-// useLongestToken sends the longest token that Weft takes, in a socket's URL and in a file request's header.
+// useLongestToken sends the longest token that Weft takes, in a socket's URL, as a subprotocol, and in a file request's header.
 func useLongestToken(t *testing.T, addr string) {
 	t.Helper()
 	long := token + strings.Repeat("x", room.MaxToken-len(token))
@@ -127,7 +130,40 @@ func useLongestToken(t *testing.T, addr string) {
 		t.Fatalf("a socket with a long token: %.200v", err)
 	}
 	_ = conn.CloseNow()
+	for _, offer := range []string{"weft.token." + long, "weft.base64url." + base64.RawURLEncoding.EncodeToString([]byte(long))} {
+		poll.Within(t, waitTimeout, "a socket with a long token as its subprotocol", func() bool { return dialAsModule(t, addr, offer) == nil })
+	}
 	askWith(t, long, http.MethodGet, "http://"+addr+"/?roomId=photos&clientId=page&file=photo", whole(nil))
+}
+
+// dialAsModule opens and closes a socket whose token is in a subprotocol.
+func dialAsModule(t *testing.T, addr, offer string) error {
+	t.Helper()
+	//nolint:bodyclose // Dial takes care of it
+	socket, _, err := websocket.Dial(t.Context(), "ws://"+addr+"/?roomId=photos&clientId=module&weft=1", &websocket.DialOptions{Subprotocols: []string{"weft", offer}})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = socket.CloseNow() }()
+	if _, _, err := socket.Read(t.Context()); err != nil || socket.Subprotocol() != "weft" {
+		t.Errorf("the subprotocol is %.50q, and the first message gives %v", socket.Subprotocol(), err)
+	}
+	return nil
+}
+
+// Caddy logs the headers of a request that has reached no node.
+func TestCaddyLogsNoSubprotocol(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t)
+	b := startBalancer(t, "caddy", addressesOf(cluster.Nodes))
+	for _, n := range cluster.Nodes {
+		n.Kill()
+	}
+	if dialAsModule(t, b.addr, "weft.token."+token) == nil {
+		t.Fatal("a socket has opened without a node")
+	}
+	// startBalancer's cleanup looks for the token.
+	poll.Within(t, waitTimeout, "the request in the log", func() bool { return strings.Contains(b.process.Log.String(), "Sec-Websocket-Key") })
 }
 
 // whole returns a function that makes a request's body for each try.

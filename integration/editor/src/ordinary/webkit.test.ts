@@ -72,3 +72,21 @@ await test('in WebKit, words and photos outlast an outage and a reload', async (
   assert.deepEqual((await api.listFiles({ room })).items.map(({ type, size }) => [type, size > 1000]), [['image/jpeg', true], ['image/jpeg', true]])
   assert.deepEqual(await tab.run(() => [window.app.errors, window.app.troubles, window.app.refusals, window.app.watched.exceptions].flat()), [])
 })
+
+await test('in WebKit, a long token of any text arrives whole, and the page reads the refusal', async (t) => {
+  const line = await Line.to(nextNode)
+  t.after(() => line.close())
+  const tab = await openWebKit(t, `http://127.0.0.1:${await startBackend(t)}/`)
+  const longest = 'ü, "?>\n'.repeat(2048)
+  for (const [token, refusal] of [[longest, /malformed/], [`${longest}x`, /too long/]] as const) {
+    await tab.run((visit: Visit & { token: string }) => {
+      window.app.token = () => Promise.resolve(visit.token)
+      window.app.show(visit)
+    }, { url: `ws://127.0.0.1:${line.port}`, room: 'webkit-token', user: 'ada', token })
+    await eventually(async () => {
+      const state = await tab.run(() => window.board?.room.getSnapshot())
+      assert.equal(state?.reason, 'no-access')
+      assert.match(state.detail ?? '', refusal)
+    })
+  }
+})
