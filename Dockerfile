@@ -5,8 +5,10 @@
 #
 #   docker run --read-only -p 8080:8080 -v weft-data:/data -e WEFT_AUTH_JWT_SECRET weft
 #
-# Every setting has an environment variable; `docker run weft serve --help`
-# lists them. SIGTERM, with which containers are stopped, saves all rooms; give
+# Every setting has an environment variable; `docker run weft config reference`
+# lists them. With --dev, add --listen :8080.
+#
+# SIGTERM, with which containers are stopped, saves all rooms; give
 # it the time of WEFT_DRAIN_TIMEOUT (45s) and WEFT_SHUTDOWN_TIMEOUT (30s)
 # before killing: docker stop -t 80.
 FROM scratch

@@ -164,27 +164,39 @@ func TestPanicAtARefreshNamesTheHandshake(t *testing.T) {
 	}
 }
 
-func TestCookiesFromAnotherOriginGetAWarning(t *testing.T) {
+func TestCookiesFromAnotherOriginNeedAllowedOrigins(t *testing.T) {
 	const other = "https://other.example.com"
+	byCookie := func(_ context.Context, r weft.Request) (weft.Grant, error) {
+		if r.Handshake.Header.Get("Cookie") == "" && (r.Request == nil || r.Request.Header.Get("Cookie") == "") {
+			return weft.Grant{}, authz.Deny("log in")
+		}
+		return weft.Grant{Permission: weft.ReadWrite}, nil
+	}
 	for name, c := range map[string]struct {
-		allowed        []string
-		origin, cookie string
-		token          string
-		warns          bool
+		allowed                   []string
+		origin, forwarded, cookie string
+		joins                     bool
+		warnings                  int
 	}{
-		"another origin":    {nil, other, "login=ada", "ada's token", true},
-		"a sandboxed frame": {nil, "null", "login=ada", "ada's token", true},
-		"the same origin":   {nil, "same", "login=ada", "ada's token", false},
-		"no cookie":         {nil, other, "", "ada's token", false},
-		"no browser":        {nil, "", "login=ada", "ada's token", false},
-		"refused":           {nil, other, "login=ada", "a stranger's token", false},
-		"an allowed origin": {[]string{other}, other, "login=ada", "ada's token", false},
+		"another origin":    {nil, other, "", "login=ada", false, 1},
+		"another port":      {nil, "http://127.0.0.1:1", "", "login=ada", false, 1},
+		"a sandboxed frame": {nil, "null", "", "login=ada", false, 1},
+		"the same origin":   {nil, "same", "", "login=ada", true, 0},
+		"behind a proxy":    {nil, other, "other.example.com:443, inner", "login=ada", true, 0},
+		"no cookie":         {nil, other, "", "", false, 0},
+		"no browser":        {nil, "", "", "login=ada", true, 0},
+		"an allowed origin": {[]string{other}, other, "", "login=ada", true, 0},
 	} {
 		var lines program.Log
-		server := wefttest.Start(t, weft.Config{Authorize: authorize, AllowedOrigins: c.allowed, Logger: logTo(&lines)})
+		server := wefttest.Start(t, weft.Config{Authorize: byCookie, AllowedOrigins: c.allowed, Logger: logTo(&lines)})
 		origin := strings.Replace(c.origin, "same", "http"+strings.TrimPrefix(server.URL, "ws"), 1)
-		_, _ = server.WithHeader(http.Header{"Origin": {origin}, "Cookie": {c.cookie}}).TryJoin("board", c.token)
-		if log := lines.String(); strings.Contains(log, "AllowedOrigins") != c.warns || strings.Contains(log, "login=") {
+		for _, token := range []string{"first", "second"} {
+			_, err := server.WithHeader(http.Header{"Origin": {origin}, "X-Forwarded-Host": {c.forwarded}, "Cookie": {c.cookie}}).TryJoin("board", token)
+			if (err == nil) != c.joins {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		if log := lines.String(); strings.Count(log, "Config.AllowedOrigins") != c.warnings || strings.Contains(log, "login=") {
 			t.Errorf("%s: the log has: %s", name, log)
 		}
 	}

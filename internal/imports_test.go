@@ -14,7 +14,7 @@ const module = "github.com/weftsync/weft/"
 // layers lists every package, from the bottom up. A package may import only those of earlier lines.
 // A name that ends in a slash is the folder of the names that follow it on its line.
 var layers = []string{
-	"internal/ canvas envelope flow histogram jsonequal jsonid near osfile pieces rawtcp rollback roomkey setting shorttext transient usertext varint internal/testutil/ poll program testrand",
+	"internal/ canvas envelope flow histogram jsonequal jsonid near osfile pieces rawtcp rollback roomkey sameorigin setting shorttext transient usertext varint internal/testutil/ poll program testrand",
 	"internal/ filestore logfile overload rolename yamlfile internal/testutil/ redistest storeserver room/ budget journal protocol span trace",
 	"internal/rules",
 	"internal/engine/ enginetest meta patch",

@@ -33,6 +33,7 @@ type AcceptOptions struct {
 	// URL is the request's URL, or its path and query.
 	URL string
 	// Request is passed to the authorizer, and has the browser module's token. If it is nil, only a token in URL counts.
+	// The cookies of a page of another origin are left out, unless Server has AllowedOrigins.
 	Request    *http.Request
 	Rooms      Rooms
 	Authorizer authz.Authorizer
@@ -83,6 +84,7 @@ func Accept(ctx context.Context, o AcceptOptions) *Connection {
 	if o.Server != nil {
 		c.external, q.budget = &externalConn{server: o.Server, conn: c, left: make(chan struct{})}, o.Server.config.Budget
 	}
+	o.Request = admitter.withoutForeignCookies(o.Server, o.Request)
 	u, err := url.Parse(o.URL)
 	if err != nil {
 		c.err = &ConnectError{"invalid-url", "Could not parse connect URL"}

@@ -284,3 +284,23 @@ func TestAcceptTooMuchBeforeTheSession(t *testing.T) {
 		})
 	}
 }
+
+func TestAcceptWithholdsCookiesOfAnotherOrigin(t *testing.T) {
+	const origin = "https://app.example.org"
+	rooms := newFakeRooms()
+	listing := newServer(t, wsconn.Config{Rooms: rooms, AllowedOrigins: []string{origin}})
+	for server, want := range map[*wsconn.Server]string{nil: "", newServer(t, wsconn.Config{Rooms: rooms}): "", listing: "login=adalogin=ada"} {
+		var got string
+		auth := authz.AuthorizerFunc(func(_ context.Context, info authz.Info) (room.Grant, error) {
+			got = info.Request.Header.Get("Cookie") + info.Handshake.Header.Get("Cookie")
+			return room.Grant{}, authz.Deny("so far so good")
+		})
+		r := upgradeRequest(defaultQuery)
+		r.Header.Set("Origin", origin)
+		r.Header.Set("Cookie", "login=ada")
+		_, _ = accept(t, newPlain(t), wsconn.AcceptOptions{Server: server, Rooms: rooms, Authorizer: auth, Request: r}).Ready(t.Context())
+		if got != want {
+			t.Errorf("the authorizer got the cookies %q, want %q", got, want)
+		}
+	}
+}

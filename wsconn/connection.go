@@ -78,9 +78,6 @@ func (c *Connection) join(ctx context.Context, requested admission, r *http.Requ
 	if err != nil {
 		return err
 	}
-	if c.external != nil && r != nil {
-		c.external.server.warnOfCookies(requested, r)
-	}
 	if err := c.external.enroll(requested.target, grant.Subject); err != nil {
 		return err
 	}

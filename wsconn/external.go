@@ -26,7 +26,7 @@ func (g *externalConn) arrive(r *http.Request, t *target) error {
 	}
 	if r != nil {
 		t.address = g.server.addressOf(r)
-		if from := r.Header.Get("Origin"); from != "" && !g.server.allows(from) {
+		if !g.server.allows(r) {
 			return &errAuthorization{authz.Deny(originRefused)}
 		}
 	}

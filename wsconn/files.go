@@ -92,7 +92,7 @@ func (x fileRequest) allowOrigin() bool {
 	if origin == "" {
 		return true
 	}
-	if !x.server.allows(origin) {
+	if !x.server.allows(x.r) {
 		return false
 	}
 	h.Set("Access-Control-Allow-Origin", origin)
@@ -112,7 +112,7 @@ func (x fileRequest) authorize() (room.Grant, *refusal) {
 	}
 	ctx, cancel := context.WithTimeout(x.r.Context(), x.server.config.HandshakeTimeout)
 	defer cancel()
-	shown := x.r.WithContext(ctx)
+	shown := x.server.admitter.withoutForeignCookies(x.server, x.r).WithContext(ctx)
 	shown.Body = http.NoBody // an authorizer's request has none
 	c := client{admitter: x.server.admitter, id: room.NewSessionID()}
 	var err error
@@ -120,9 +120,6 @@ func (x fileRequest) authorize() (room.Grant, *refusal) {
 		return room.Grant{}, refusalFor(err)
 	}
 	grant, err := c.authorize(ctx, x.admission, shown)
-	if err == nil {
-		x.server.warnOfCookies(x.admission, x.r)
-	}
 	return grant, refusalFor(err)
 }
 

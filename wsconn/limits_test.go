@@ -233,6 +233,7 @@ func TestOrigins(t *testing.T) {
 		"https://a.example": true, "http://localhost:3000": true, "https://*.example.com": true, "https://*.example.com:8443": true,
 		"https://a.example/": false, "https://a.example:443": false, "http://a.example:80": false, "https://A.example": false,
 		"https://a.*.example": false, "*.example.com": false, "*": false, "https://*": false, "https://é.example": false, "https://a.example:": false,
+		"app://.": true, "https://.": false, "null": false, "file://": false,
 		"capacitor://localhost": true, "http://127.0.0.1:3000": true, "http://[::1]:3000": true,
 		"wss://a.example": false, "ws://a.example": false, "https://a.example:99999": false, "https://a.example:0443": false,
 		"https://[0:0:0:0:0:0:0:1]": false, "http://127.1": false, "http://127.0.0.01": false,
@@ -240,6 +241,9 @@ func TestOrigins(t *testing.T) {
 		err := wsconn.Config{Rooms: newFakeRooms(), Authorizer: authz.Insecure{}, AllowedOrigins: []string{text}}.Validate()
 		var wrong *room.ConfigError
 		if fits != (err == nil) || err != nil && !errors.As(err, &wrong) {
+			t.Errorf("%s: %v", text, err)
+		}
+		if (text == "null" || text == "file://") && !strings.Contains(err.Error(), "a scheme of its own") {
 			t.Errorf("%s: %v", text, err)
 		}
 	}

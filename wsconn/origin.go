@@ -15,7 +15,7 @@ const anySubdomain = "*."
 // pattern for one.
 func isOrigin(text string) bool {
 	u, err := url.Parse(strings.Replace(text, "://"+anySubdomain, "://", 1))
-	if err != nil || u.Scheme == "" || u.Scheme == "ws" || u.Scheme == "wss" || !isHost(u.Hostname()) || !isPort(u.Port()) || strings.ContainsAny(text, "*") && !strings.Contains(text, "://"+anySubdomain) {
+	if err != nil || u.Scheme == "" || u.Scheme == "ws" || u.Scheme == "wss" || !isHost(u.Scheme, u.Hostname()) || !isPort(u.Port()) || strings.ContainsAny(text, "*") && !strings.Contains(text, "://"+anySubdomain) {
 		return false
 	}
 	host := u.Host
@@ -30,7 +30,10 @@ func isOrigin(text string) bool {
 
 // isHost reports whether host is written as a browser would write it. An IP address must be in its
 // shortest form.
-func isHost(host string) bool {
+func isHost(scheme, host string) bool {
+	if host == "." { // the usual host of a desktop app's own scheme
+		return scheme != "http" && scheme != "https"
+	}
 	if addr, err := netip.ParseAddr(host); err == nil {
 		return addr.String() == host
 	}
@@ -43,12 +46,27 @@ func isPort(port string) bool {
 	return port == "" || err == nil && strconv.FormatUint(n, 10) == port
 }
 
+// originProblem says why an entry of AllowedOrigins is invalid, or returns "".
+func originProblem(text string) string {
+	switch {
+	case text == "null" || strings.HasPrefix(text, "file:"):
+		return "has null or file://, which any local file or sandboxed frame can send: a desktop app, as in Electron, must load its page from a scheme of its own, such as app://."
+	case !isOrigin(text):
+		return "has an entry that is not an origin as browsers send it, such as https://app.example.com: lower case, without a path or a default port; https://*.example.com matches all subdomains of example.com"
+	}
+	return ""
+}
+
 const originRefused = "this origin is not allowed to connect"
 
-// allows reports whether pages of an origin may connect.
-func (s *Server) allows(origin string) bool {
-	if s.config.AllowedOrigins == nil {
+// allows reports whether a request's origin may connect. A request without one is not from another site's page.
+func (s *Server) allows(r *http.Request) bool {
+	origin := r.Header.Get("Origin")
+	switch {
+	case origin == "":
 		return true
+	case s.config.AllowedOrigins == nil:
+		return s.config.CheckOrigin == nil || s.config.CheckOrigin(r)
 	}
 	for _, allowed := range s.config.AllowedOrigins {
 		if origin == allowed {
@@ -60,21 +78,4 @@ func (s *Server) allows(origin string) bool {
 		}
 	}
 	return false
-}
-
-// warnOfCookies tells the operator when a page of another origin has been admitted with cookies, and any origin may connect.
-// If the authorizer went by a cookie, every site that a user visits can act as that user.
-func (s *Server) warnOfCookies(t admission, r *http.Request) {
-	origin := r.Header.Get("Origin")
-	if t.request == nil || s.config.AllowedOrigins != nil || origin == "" || r.Header.Get("Cookie") == "" {
-		return
-	}
-	_, host, _ := strings.Cut(origin, "://")
-	if strings.EqualFold(host, r.Host) || host != "" && strings.EqualFold(host, r.Header.Get("X-Forwarded-Host")) {
-		return
-	}
-	s.foreignCookies.Do(func() {
-		s.config.Logger.Warn("a page of another origin was admitted with cookies; if the authorizer reads them, any site can act as your users: set AllowedOrigins",
-			"from", truncate(origin, maxLogged))
-	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"net/http"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -93,9 +94,12 @@ type Config struct {
 	TokenGrace time.Duration
 	// AllowedOrigins lists the origins of the pages that may connect, such as
 	// https://app.example.com. A wildcard such as https://*.example.com matches all subdomains of
-	// example.com. Other origins get a 403. Nil allows any origin. A request without an Origin
-	// header is not from a browser and is always allowed.
+	// example.com. Other origins get a 403. Nil allows any origin, but the authorizer then gets no
+	// cookies from a page of another origin. A request without an Origin header is not from a browser
+	// and is always allowed.
 	AllowedOrigins []string
+	// CheckOrigin, if set, reports whether a request's origin may connect while AllowedOrigins is nil.
+	CheckOrigin func(*http.Request) bool
 	// Journal, if set, records refusals, closes and exceeded limits. It should be the same journal
 	// as in [room.Config].
 	Journal *journal.Journal
@@ -159,7 +163,8 @@ type Server struct {
 	ended          sync.Once
 	draining       atomic.Bool // new connections are refused; set with mu held
 
-	fileFailures, foreignCookies rate.Sometimes // limit their lines in the log
+	fileFailures  rate.Sometimes // limits their lines in the log
+	cookieWarning sync.Once
 
 	mu            sync.Mutex
 	conns         map[*conn]struct{}
@@ -191,7 +196,7 @@ func NewServer(c Config) (*Server, error) {
 		s.accounts[w] = map[string]*account{}
 	}
 	s.admitter = newAdmitter(&s.config)
-	s.fileFailures.Interval, s.foreignCookies.Interval = time.Second, time.Hour
+	s.fileFailures.Interval = time.Second
 	s.load = s.admitter.load
 	s.refused.notify = c.OnRefused
 	s.discardLimiter = rate.NewLimiter(discardRate, discardRate)

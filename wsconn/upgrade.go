@@ -42,6 +42,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	receivedAt := time.Now()
+	r = s.admitter.withoutForeignCookies(s, r)
 	t, err := parseAdmission(r.URL.RawQuery, r)
 	t.from, t.address = origin(r), s.addressOf(r)
 	if err == nil {
@@ -73,7 +74,7 @@ func (s *Server) precheck(w http.ResponseWriter, r *http.Request) *refusal {
 	if s.draining.Load() {
 		return refusedDraining()
 	}
-	if origin := r.Header.Get("Origin"); origin != "" && !s.allows(origin) {
+	if !s.allows(r) {
 		return &refusal{reason: refused, text: originRefused}
 	}
 	return checkHandshake(w, r)
@@ -232,7 +233,6 @@ func (s *Server) authorizeAndEnter(ctx context.Context, c *conn, t admission, r 
 		return err
 	}
 	granted.Store(&grant)
-	s.warnOfCookies(t, r)
 	if err := s.enroll(&c.accountSet, t.target, grant.Subject); err != nil {
 		return err
 	}

@@ -41,8 +41,8 @@ func (c Config) Validate() error {
 		negative(d.field, d.value < 0)
 	}
 	for _, origin := range c.AllowedOrigins {
-		if !isOrigin(origin) {
-			check("AllowedOrigins", "has an entry that is not an origin as browsers send it, such as https://app.example.com: lower case, without a path or a default port; https://*.example.com matches all subdomains of example.com", true)
+		if problem := originProblem(origin); problem != "" {
+			check("AllowedOrigins", problem, true)
 			break
 		}
 	}

@@ -1,9 +1,7 @@
 package jwtauth
 
 import (
-	"bytes"
 	"errors"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/weftsync/weft/authz/internal/authz"
 	"github.com/weftsync/weft/authz/internal/authztest"
+	"github.com/weftsync/weft/room"
 )
 
 // Nobody can be alice with somebody else's token.
@@ -43,19 +42,12 @@ func TestJWTClientClaim(t *testing.T) {
 
 func TestJWTWithoutExpiry(t *testing.T) {
 	token := sign(jwt.SigningMethodHS256, secret, jwt.MapClaims{"roomId": "r"})
-	var log bytes.Buffer
-	a := newJWT(t, Config{Secret: secret, Logger: slog.New(slog.NewTextHandler(&log, nil))})
-	for range 2 {
-		if _, err := authztest.Authorize(a, "r", token); err != nil {
-			t.Error(err)
-		}
+	if _, err := authztest.Authorize(newJWT(t, Config{Secret: secret, AllowNoExpiry: true}), "r", token); err != nil {
+		t.Error(err)
 	}
-	if n := strings.Count(log.String(), "without exp"); n != 1 {
-		t.Errorf("warned %d times: %s", n, log.String())
-	}
-	strict := newJWT(t, Config{Secret: secret, RequireExpiry: true})
-	var denied *authz.Denied
-	if _, err := authztest.Authorize(strict, "r", token); !errors.As(err, &denied) || !strings.Contains(denied.Reason, "exp") {
+	strict := authztest.Must(New(t.Context(), Config{Secret: secret, Now: clock}))
+	_, err := authztest.Authorize(strict, "r", token)
+	if reason := room.ClientReason(err); !strings.Contains(reason, "sign it with one") || !strings.Contains(reason, "--auth-require-exp=false") {
 		t.Errorf("without exp: %v", err)
 	}
 	if _, err := authztest.Authorize(strict, "r", sign(jwt.SigningMethodHS256, secret, jwt.MapClaims{"roomId": "r", "exp": clock().Add(time.Hour).Unix()})); err != nil {

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +33,9 @@ type Config struct {
 	// Secrets are additional secrets, up to 16 in total. A token may be signed with any of them, so
 	// a secret can be rotated without refusing any client. [Authorizer.SetSecrets] changes them.
 	Secrets [][]byte
+	// AllowLineEnding also accepts each secret with "\n" or "\r\n" after it. Set it if the secrets are
+	// the lines of a file, which an issuer may read whole.
+	AllowLineEnding bool
 	// PublicKey is one PEM-encoded public key, or a certificate whose other contents are ignored:
 	// RSA of at least 2048 bits for RS256, RS384, RS512, PS256, PS384 and PS512; P-256, P-384 or
 	// P-521 for ES256, ES384 or ES512; or Ed25519 for EdDSA. Tokens signed with an algorithm of
@@ -60,9 +63,8 @@ type Config struct {
 	Issuer string
 	// Audience, if not empty, must be the token's aud or one of them.
 	Audience string
-	// RequireExpiry refuses tokens without an exp. Such a token is valid forever, even if stolen;
-	// if they are allowed, the first one logs a warning.
-	RequireExpiry bool
+	// AllowNoExpiry accepts tokens without an exp. Such a token is valid forever, even if stolen.
+	AllowNoExpiry bool
 	// Leeway is the allowed clock skew between issuer and server: a token is accepted that long
 	// after its exp and before its nbf. Zero means 10 seconds; a negative value means none. The
 	// grant expires at exp regardless.
@@ -90,15 +92,15 @@ type Authorizer struct {
 	names  ClaimNames
 	log    *slog.Logger
 
-	requireExpiry bool // tokens without exp are refused
+	allowNoExpiry   bool
+	allowLineEnding bool
 
 	// One of these is set.
 	secrets atomic.Pointer[jwt.VerificationKeySet]
 	key     any     // from Config.PublicKey
 	remote  *keySet // from Config.JWKSURL
 
-	changes      atomic.Uint64 // number of times the secrets have changed
-	warnNoExpiry sync.Once     // warns about the first token without exp
+	changes atomic.Uint64 // number of times the secrets have changed
 }
 
 // Validate returns a [room.ConfigError] if the configuration is invalid. It does not fetch the key
@@ -169,7 +171,7 @@ func New(ctx context.Context, cfg Config) (*Authorizer, error) {
 		return nil, err
 	}
 	log := orDiscard(cfg.Logger)
-	j := &Authorizer{log: log, requireExpiry: cfg.RequireExpiry}
+	j := &Authorizer{log: log, allowNoExpiry: cfg.AllowNoExpiry, allowLineEnding: cfg.AllowLineEnding}
 	j.names, _ = cfg.Claims.withDefaults() // checked
 	if from, ok := key.(call.Endpoint); ok {
 		j.remote = startKeySet(ctx, from, cfg, log)
@@ -231,6 +233,11 @@ func (j *Authorizer) useSecrets(secrets [][]byte) {
 			j.log.Warn(warning, "secret", i+1, "of", len(secrets))
 		}
 		keys[i] = bytes.Clone(secret)
+	}
+	if j.allowLineEnding {
+		for _, secret := range secrets {
+			keys = append(keys, slices.Concat(secret, []byte("\n")), slices.Concat(secret, []byte("\r\n")))
+		}
 	}
 	j.secrets.Store(&jwt.VerificationKeySet{Keys: keys})
 	j.changes.Add(1)
@@ -322,12 +329,8 @@ func (j *Authorizer) grant(c claims, info authz.Info) (room.Grant, error) {
 	switch {
 	case exp != nil:
 		g.Expires = exp.Time
-	case j.requireExpiry:
-		return room.Grant{}, badToken("token has no exp claim, which this server needs; get one that expires")
-	default:
-		j.warnNoExpiry.Do(func() {
-			j.log.Warn("a token without exp was accepted; it never expires, even if stolen: make the issuer set exp, then set --auth-require-exp", "room", info.RoomID)
-		})
+	case !j.allowNoExpiry:
+		return room.Grant{}, badToken("token has no exp claim; sign it with one, or set --auth-require-exp=false (in Go, AllowNoExpiry)")
 	}
 	return g, nil
 }

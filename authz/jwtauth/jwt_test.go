@@ -61,8 +61,10 @@ func sign(method jwt.SigningMethod, key any, c jwt.MapClaims, header ...string) 
 	return authztest.Must(tok.SignedString(key))
 }
 
+// newJWT returns an authorizer that needs no exp, which most tokens of these tests leave out.
 func newJWT(t testing.TB, cfg Config) *Authorizer {
 	t.Helper()
+	cfg.AllowNoExpiry = true
 	if cfg.Now == nil {
 		cfg.Now = clock
 	}

@@ -56,12 +56,13 @@ type OnThisMachine struct {
 // Authenticate implements [roomhttp.Access].
 func (m OnThisMachine) Authenticate(r *http.Request) (roomhttp.Caller, error) {
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
-	direct := net.ParseIP(host).IsLoopback()
+	// By default, nginx adds no header, but speaks HTTP/1.0.
+	direct := net.ParseIP(host).IsLoopback() && r.ProtoAtLeast(1, 1)
 	for _, name := range forwarding {
 		direct = direct && r.Header.Values(name) == nil
 	}
 	if !direct {
-		return nil, Forbidden("without API keys, only direct requests from the server's own machine are allowed: " + m.UseKeys)
+		return nil, Forbidden("without API keys, only direct requests from the server's own machine are allowed, and none in HTTP/1.0: " + m.UseKeys)
 	}
 	if err := m.CheckSite(r); err != nil {
 		return nil, err

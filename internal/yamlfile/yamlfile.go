@@ -80,6 +80,14 @@ func syntaxError(text []byte, err error, fields []string) error {
 		_, again := documents([]byte(strings.Join(lines[:n+1], "\n") + "\n"))
 		return again != nil && again.Error() == err.Error()
 	})
+	for n, line := range lines[:at+1] {
+		if n == at { // an earlier fence that is indented is a part of a value
+			line = strings.TrimSpace(line)
+		}
+		if strings.HasPrefix(line, "```") || strings.HasPrefix(line, "~~~") {
+			return fmt.Errorf("is not YAML: line %d is the fence of a Markdown code block: remove the lines with %s", n+1, line[:3])
+		}
+	}
 	place := fmt.Sprintf("line %d", at+1)
 	if m := fieldOfLine.FindStringSubmatch(lines[at]); m != nil && slices.Contains(fields, m[1]) {
 		place += ", at " + m[1]

@@ -22,7 +22,7 @@ const MaxReason = protocol.MaxCloseReason
 // Info describes a session to an Authorizer.
 //
 // Because it contains the token, printing or logging it shows only the room and the client. The
-// request's URL also contains the token: do not log it.
+// request's URL or headers also contain the token: do not log them.
 type Info struct {
 	// RoomID, ClientID and Token are as the client sent them. The calling server has only checked
 	// that they are not empty.
@@ -34,7 +34,7 @@ type Info struct {
 	// Request is the HTTP request that opened the connection. It has no body to read. It is nil on
 	// a refresh, or if the socket was accepted without a request.
 	Request *http.Request
-	// Handshake is a copy of that request, without its body and its URL's token. It is also set on a
+	// Handshake is a copy of that request, without its body and the socket's token. It is also set on a
 	// refresh, with the headers and cookies of the connect. It is nil if the socket was accepted
 	// without a request.
 	Handshake *http.Request

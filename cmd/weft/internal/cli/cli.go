@@ -49,6 +49,7 @@ type Command struct {
 	Task        string                                        // the heading under which the help lists it
 	Examples    []string                                      // whole command lines, for the help
 	Table       settings.Table                                // the command's settings
+	Common      []string                                      // if set, the only settings that the help shows
 	InFile      settings.Table                                // settings allowed in a config file; nil if it reads no file
 	Logs        bool                                          // it logs the warnings about its settings itself
 	Run         func(context.Context, settings.Sources) error // returns soon after the context ends

@@ -18,7 +18,7 @@ const (
 
 const overviewExamples = `
 Examples:
-  $ weft serve --dev                   # a server for trying things, open to all
+  $ weft serve --dev                   # a server for trying things on this machine
   $ weft rooms                         # the rooms of the server on this machine
   $ weft token --room sketch --write   # a token, signed with WEFT_AUTH_JWT_SECRET
   $ weft restore sketch --at '1h ago'  # on a server with an archive
@@ -74,6 +74,9 @@ func (c Command) help() string {
 	text := strings.TrimSpace("weft "+c.Name+" "+c.Args) + " - " + c.Usage + "\n"
 	if len(c.Examples) > 0 {
 		text += "\nExamples:\n  $ " + strings.Join(c.Examples, "\n  $ ") + "\n"
+	}
+	if c.Common != nil {
+		return text + c.Table.Only(c.Common).Help(c.InFile != nil) + "\nThese are the common settings. `weft config reference` lists all of them.\n"
 	}
 	flags := c.Table.Help(c.InFile != nil)
 	if strings.HasPrefix(flags, " ") { // the first have no heading of their own

@@ -17,6 +17,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
 	"github.com/weftsync/weft/cmd/weft/internal/load"
 	"github.com/weftsync/weft/cmd/weft/internal/server"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/room"
 )
 
@@ -32,8 +33,18 @@ func TestHelpHidesSecrets(t *testing.T) {
 	}
 }
 
+func TestServerHelpIsShort(t *testing.T) {
+	for _, command := range []string{"serve", "config check", "config print"} {
+		_, help, _ := weft.Run(t, nil, append(strings.Fields(command), "--help")...)
+		contains(t, help, "--listen ", "--redis-url ", "weft config reference")
+		if n := strings.Count(help, "\n  --"); n != len(settings.Common)+1 { // and --config
+			t.Errorf("%s: %d settings:\n%s", command, n, help)
+		}
+	}
+}
+
 func TestTopLevelHelp(t *testing.T) {
-	if code, out, stderr := weft.Run(t, nil, "help", "config", "check"); code != 0 || stderr != "" || !strings.Contains(out, "weft config check - ") || !strings.Contains(out, "--save-interval") {
+	if code, out, stderr := weft.Run(t, nil, "help", "config", "check"); code != 0 || stderr != "" || !strings.Contains(out, "weft config check - ") || !strings.Contains(out, "--data-dir FOLDER") {
 		t.Errorf("status %d:\n%s%s", code, out, stderr)
 	}
 	for _, args := range [][]string{{"config", "--help"}, {"help", "config"}} {
@@ -158,11 +169,11 @@ func TestKeysNew(t *testing.T) {
 	entry := func(args ...string) (key, entry string) {
 		t.Helper()
 		status, out, errs := weft.Run(t, nil, append([]string{"keys", "new"}, args...)...)
-		match := regexp.MustCompile(`^#.*\n# (\S+)\n((?s).*)$`).FindStringSubmatch(out)
-		if status != 0 || errs != "" || match == nil {
+		match := regexp.MustCompile(`^.*\n(\S+)\n$`).FindStringSubmatch(errs)
+		if status != 0 || match == nil || strings.Contains(out, match[1]) {
 			t.Fatalf("status %d: %s%s", status, out, errs)
 		}
-		return match[1], match[2]
+		return match[1], out
 	}
 	one, first := entry("--id", "one", "--scopes", "rooms:read", "--rooms", "team-*", "--ttl", "1h")
 	two, second := entry()

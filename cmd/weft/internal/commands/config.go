@@ -29,7 +29,7 @@ func (p program) configPrint() cli.Command {
 func (p program) config(name, usage string, then func(*settings.Server, settings.Table) error) cli.Command {
 	o := new(settings.Server)
 	t := o.Table()
-	return cli.Command{Name: name, Usage: usage, Table: t, InFile: t, Run: func(_ context.Context, from settings.Sources) error {
+	return cli.Command{Name: name, Usage: usage, Table: t, Common: settings.Common, InFile: t, Run: func(_ context.Context, from settings.Sources) error {
 		problems := o.Read(t, from)
 		if errors.Is(cmp.Or(problems...), settings.ErrHelp) {
 			return settings.ErrHelp

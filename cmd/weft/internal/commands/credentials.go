@@ -104,7 +104,7 @@ func (p program) keysNew() cli.Command {
 		{Name: "rooms", FlagOnly: true, Kind: settings.Patterns(&rooms, "GLOB,…"), Usage: "rooms that the key may access, such as team-*, where * does not match a slash; defaults to all"},
 		{Name: "ttl", FlagOnly: true, Kind: settings.Duration(&ttl, 0), Default: "0s", Usage: "how long the key is valid; 0s means forever"},
 	}}}
-	return cli.Command{Name: "keys new", Usage: "create a key for the HTTP API, and its entry for the server's api-keys-file or api-keys", Table: table, Run: func(_ context.Context, from settings.Sources) error {
+	return cli.Command{Name: "keys new", Usage: "create a key for the HTTP API: the key goes to standard error, and its entry for the server's api-keys-file or api-keys to standard output", Table: table, Run: func(_ context.Context, from settings.Sources) error {
 		if err := flagsOnly(table, from); err != nil {
 			return err
 		}
@@ -136,7 +136,11 @@ func (p program) keysNew() cli.Command {
 		if err != nil {
 			return settings.UsageError("the key would be invalid: %w", err)
 		}
-		_, err = fmt.Fprintf(cli.Unescaped(p.Stdout), "# The key is shown only once. Do not put it in the file:\n# %s\n%s", secret, text)
+		if _, err := cli.Unescaped(p.Stdout).Write(text); err != nil {
+			return err
+		}
+		// Standard output may be appended to the server's file, which must not hold the key.
+		_, err = fmt.Fprintf(p.Stderr, "The key is shown only once:\n%s\n", secret)
 		return err
 	}}
 }

@@ -140,10 +140,10 @@ func TestResumingAnImportBringsItsFiles(t *testing.T) {
 	addPhoto(t, s, "board")
 	on(t, s, "export", "--dir", backup)
 	dir := t.TempDir()
-	s = weft.Launch(t, clitest.WithSecret, "--data-dir", dir).Ready(t)
+	s = weft.Launch(t, clitest.WithSecret, "--data-dir", dir, "--files=false").Ready(t)
 	contains(t, fails(t, "import", backup, "--api-url", "http://"+s.Admin), "--files")
 	stops(t, s)
-	s = weft.Launch(t, clitest.WithSecret, "--data-dir", dir, "--files").Ready(t)
+	s = weft.Launch(t, clitest.WithSecret, "--data-dir", dir).Ready(t)
 	contains(t, fails(t, "import", backup, "--api-url", "http://"+s.Admin), "--resume")
 	on(t, s, "import", backup, "--resume")
 	hasPhoto(t, s, "board")
@@ -169,12 +169,12 @@ func fileURL(s *clitest.Server, id string) string {
 	return "http://" + s.Listen + "/any/path?roomId=r&clientId=c&file=" + id
 }
 
-func TestFilesAreOffByDefault(t *testing.T) {
+func TestFilesCanBeTurnedOff(t *testing.T) {
 	dir := t.TempDir()
 	s := weft.Launch(t, nil, "--dev", "--data-dir", dir).Ready(t)
 	addPhoto(t, s, "r")
 	stops(t, s)
-	s = weft.Launch(t, clitest.WithSecret, "--data-dir", dir).Ready(t)
+	s = weft.Launch(t, clitest.WithSecret, "--data-dir", dir, "--files=false").Ready(t)
 	_, h := answers(t, 404, "GET", fileURL(s, "photo-1"), "", "Authorization", "Bearer "+clitest.Mint(t, "r"))
 	contains(t, h.Get("Weft-Reason"), "files_off")
 	answers(t, 501, "PUT", "http://"+s.Admin+"/v1/rooms/r/files/a", "x")

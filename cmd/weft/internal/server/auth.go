@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/authz/jwtauth"
 	"github.com/weftsync/weft/authz/webhook"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/assembly"
 )
 
 // authorizer returns the configured authorizer, or one that admits everyone if none is configured.
@@ -22,7 +23,11 @@ func (s *server) authorizer(ctx context.Context) (a authz.Authorizer, closeAutho
 		if err != nil {
 			return nil, nil, err
 		}
-		return authz.RememberRefusals(hook, o.Auth.NegativeTTL), func() { _ = hook.Close() }, nil
+		a = authz.RememberRefusals(hook, o.Auth.NegativeTTL)
+		if o.Auth.ForwardsCookies() {
+			a = assembly.CookieAuthorizer{Authorizer: a}
+		}
+		return a, func() { _ = hook.Close() }, nil
 	}
 	config := o.Auth.JWT
 	config.Logger = s.log

@@ -3,10 +3,15 @@ package server
 import (
 	"context"
 	"encoding/json"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
 
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/sameorigin"
 	"github.com/weftsync/weft/room"
 )
 
@@ -22,4 +27,29 @@ func (d devAuthorizer) Authorize(ctx context.Context, info authz.Info) (room.Gra
 		grant.Metadata, err = json.Marshal(map[string]any{"sub": claims["sub"]})
 	}
 	return grant, err
+}
+
+// isDevOrigin reports whether a page may connect with --dev and no list of origins: the server's own, or one from localhost
+// or a private address. Otherwise any site that the developer visits could read and write the rooms.
+func (s *server) isDevOrigin(r *http.Request) bool {
+	origin, err := url.Parse(r.Header.Get("Origin"))
+	if err != nil {
+		return false
+	}
+	if isLocalHost(origin.Hostname()) {
+		return true
+	}
+	if !sameorigin.Is(r) {
+		return false
+	}
+	// A site can point its own name at loopback (DNS rebinding), but only for plain HTTP. A tunnel's name has HTTPS.
+	o := s.settings
+	return !isLoopback(o.Listen) || origin.Scheme == "https" || hostsOf(o.Listen, o.AdminHosts).has(origin.Host)
+}
+
+func isLocalHost(host string) bool {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.IsLoopback() || ip.IsPrivate() || ip.IsLinkLocalUnicast() || ip.IsUnspecified()
+	}
+	return host == "localhost" || strings.HasSuffix(host, ".localhost")
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -31,7 +32,7 @@ func newKeyServer(t *testing.T) *keyServer {
 	public, private, err := ed25519.GenerateKey(nil)
 	succeeds(t, err)
 	k := new(keyServer)
-	k.token, err = jwt.NewWithClaims(jwt.SigningMethodEdDSA, jwt.MapClaims{"roomId": "r"}).SignedString(private)
+	k.token, err = jwt.NewWithClaims(jwt.SigningMethodEdDSA, jwt.MapClaims{"roomId": "r", "exp": time.Now().Add(time.Hour).Unix()}).SignedString(private)
 	succeeds(t, err)
 	k.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {

@@ -32,6 +32,9 @@ func (s *server) nodeConfig(memory *budget.Budget) assembly.Config {
 			Invalid: s.settingError,
 		},
 	}
+	if o.Dev {
+		c.Sockets.CheckOrigin = s.isDevOrigin
+	}
 	if o.Archived() {
 		c.OpenArchive, c.TakeArchive = s.openArchive, s.takeOverArchive
 	}

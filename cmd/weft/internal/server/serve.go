@@ -41,7 +41,7 @@ func Command(p *cli.Program) cli.Command {
 		"weft serve --auth-jwt-secret-file secret.txt --data-dir /var/lib/weft",
 		"weft serve --config weft.yaml",
 	}
-	return cli.Command{Name: "serve", Usage: "serve rooms to browsers", Task: cli.TaskServe, Examples: examples, Table: table, InFile: table, Logs: true, Run: func(ctx context.Context, from settings.Sources) error {
+	return cli.Command{Name: "serve", Usage: "serve rooms to browsers", Task: cli.TaskServe, Examples: examples, Table: table, Common: settings.Common, InFile: table, Logs: true, Run: func(ctx context.Context, from settings.Sources) error {
 		if err := cmp.Or(o.Read(table, from)...); err != nil {
 			return err
 		}

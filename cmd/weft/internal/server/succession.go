@@ -12,9 +12,11 @@ import (
 	"github.com/weftsync/weft/store/archive"
 )
 
+var errDevTakeover = errors.New("is in use by a running node, and --dev never takes an archive over: unset it, stop that node, or use a copy from `weft archive copy`")
+
 // takeArchive acquires the archive when this node may. A node requests a handover from a running holder immediately, or
 // with --one-port when the platform routes to it. A node that was replaced never requests one, nor does a node without
-// keys.
+// keys or with --dev.
 func (s *server) takeArchive(ctx context.Context, a *archive.Archive, c archive.SingleConfig) (single *archive.Single, err error) {
 	if err := s.dryRunStartup(ctx, a); err != nil {
 		return nil, err
@@ -35,6 +37,12 @@ func (s *server) takeArchive(ctx context.Context, a *archive.Archive, c archive.
 	if s.replaced {
 		failure := s.takeBack(ctx, a, take)
 		return single, errors.Join(failure, err)
+	}
+	if s.settings.Dev {
+		if !take(false) {
+			err = s.settings.Archive.Invalid(errDevTakeover)
+		}
+		return single, err
 	}
 	if s.isSuccessor {
 		if err := s.node.AwaitKeys(ctx, a); err != nil {

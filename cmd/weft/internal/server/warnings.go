@@ -4,8 +4,6 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
-	"slices"
-	"strings"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
@@ -26,8 +24,6 @@ func insecureSettings(o *settings.Server) (list []string) {
 	add(unverified, "--redis-tls-skip-verify accepts any certificate: whoever can intercept the connection to Redis can read its password and every room; use --redis-ca-file if you can get the CA")
 	add(plainHTTP(o.Auth.JWT.JWKSURL), "the keys that verify tokens are fetched over plain http: anyone who can alter them in transit can forge tokens for every room; use https")
 	add(plainHTTP(o.Auth.Webhook.URL), "every client's token goes to the webhook over plain http, where others can read it and forge the answer; use https")
-	cookie := slices.ContainsFunc(o.Auth.Webhook.ForwardHeaders, func(name string) bool { return strings.EqualFold(strings.TrimSpace(name), "Cookie") })
-	add(cookie && len(o.Sockets.AllowedOrigins) == 0, "the webhook gets the client's cookies, and any page may connect: another site could act on behalf of its visitors; set --allowed-origins")
 	return list
 }
 
@@ -40,7 +36,7 @@ func plainHTTP(address string) bool {
 func warnDev(address string, log *slog.Logger) {
 	const text = "development mode: any token may read and write every room"
 	if isLoopback(address) {
-		log.Warn(text)
+		log.Warn(text+"; only this machine can connect, so in a container set --listen :8080", "listen", address)
 		return
 	}
 	log.Warn(text+", and so may everyone who can reach this address: set --listen 127.0.0.1:8080 to allow only this machine", "listen", address)

@@ -22,10 +22,6 @@ func TestInsecureSettings(t *testing.T) {
 		{"keys from here", func(o *settings.Server) { o.Auth.JWT.JWKSURL = "http://localhost:1/keys" }, ""},
 		{"keys over https", func(o *settings.Server) { o.Auth.JWT.JWKSURL = "https://id.example.com/keys" }, ""},
 		{"webhook over http", func(o *settings.Server) { o.Auth.Webhook.URL = "http://10.0.0.2/auth" }, "every client's token goes"},
-		{"cookies from anywhere", func(o *settings.Server) { o.Auth.Webhook.ForwardHeaders = []string{"X", " cookie"} }, "the webhook gets the client's cookies"},
-		{"cookies from one site", func(o *settings.Server) {
-			o.Auth.Webhook.ForwardHeaders, o.Sockets.AllowedOrigins = []string{"Cookie"}, []string{"https://a.example"}
-		}, ""},
 	} {
 		o := &settings.Server{AdminListen: "127.0.0.1:9090"}
 		c.change(o)
@@ -40,7 +36,7 @@ func TestDevelopmentModeWarnsWhenExposed(t *testing.T) {
 	for address, want := range map[string]bool{":1": true, "0.0.0.0:1": true, "192.0.2.1:1": true, "[::]:1": true, "127.0.0.1:1": false, "[::1]:1": false, "localhost:1": false} {
 		log := new(program.Log)
 		warnDev(address, newLogger(log, "info", "text"))
-		if got := strings.Contains(log.String(), "everyone who can reach"); got != want {
+		if got := strings.Contains(log.String(), "everyone who can reach"); got != want || strings.Contains(log.String(), "in a container set --listen :8080") == want {
 			t.Errorf("%s: %s", address, log)
 		}
 	}

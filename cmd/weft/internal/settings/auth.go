@@ -2,6 +2,7 @@ package settings
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weftsync/weft/authz/jwtauth"
@@ -15,13 +16,14 @@ type Auth struct {
 	NegativeTTL time.Duration // how long a refusal is remembered
 
 	secretFile, publicKeyFile string
+	requireExpiry             bool
 }
 
 func (a *Auth) settings() []*Setting {
 	return append([]*Setting{
 		a.secretSetting("accept JWTs signed with this shared secret (HS256), ideally 32 random bytes or more"),
 		{Name: secretFileName, Kind: Text(&a.secretFile, "FILE"), Field: "jwtauth.Config.Secrets",
-			Usage: "accept JWTs signed with any shared secret in this file, one per line, at most 16. Reloaded when it changes, so secrets can be rotated without a restart"},
+			Usage: "accept JWTs signed with any shared secret in this file, one per line, at most 16, with or without the line ending. Reloaded when it changes, so secrets can be rotated without a restart"},
 		{Name: "auth-jwks-url", Kind: Text(&a.JWT.JWKSURL, "URL"), Secret: true, Field: "jwtauth.Config.JWKSURL",
 			Usage: "accept JWTs signed by a key of this JSON Web Key Set (RSA, ECDSA or Ed25519); the node is not ready until it has loaded a key"},
 		{Name: "auth-public-key-file", Kind: Text(&a.publicKeyFile, "FILE"), Field: "jwtauth.Config.PublicKey",
@@ -29,7 +31,7 @@ func (a *Auth) settings() []*Setting {
 		{Name: "auth-webhook-url", Kind: Text(&a.Webhook.URL, "URL"), Secret: true, Field: "webhook.Config.URL",
 			Usage: "call this URL to authorize each client"},
 		{Name: "auth-webhook-headers", Kind: List(&a.Webhook.ForwardHeaders, "NAME,…"), Only: ByWebhook, Field: "webhook.Config.ForwardHeaders",
-			Usage: "client request headers to forward to the webhook, such as Cookie"},
+			Usage: "client request headers to forward to the webhook, such as Cookie. Cookies from a page of another origin need allowed-origins"},
 	}, append(a.claimSettings(), &Setting{
 		Name: "auth-negative-ttl", Kind: Duration(&a.NegativeTTL, 0), Default: "10s",
 		Usage: "how long a refusal is cached for the same token and room; 0 disables the cache",
@@ -40,6 +42,17 @@ const (
 	secretName     = "auth-jwt-secret"
 	secretFileName = "auth-jwt-secret-file"
 )
+
+// finish completes the config of the JWT authorizer.
+func (a *Auth) finish() {
+	a.JWT.AllowNoExpiry = !a.requireExpiry
+	a.JWT.AllowLineEnding = a.secretFile != ""
+}
+
+// ForwardsCookies reports whether the webhook gets the cookies of a client.
+func (a *Auth) ForwardsCookies() bool {
+	return slices.ContainsFunc(a.Webhook.ForwardHeaders, func(name string) bool { return strings.EqualFold(strings.TrimSpace(name), "Cookie") })
+}
 
 // authorizers are the mutually exclusive settings that select an authorizer.
 var authorizers = []string{secretName, secretFileName, "auth-jwks-url", "auth-public-key-file", "auth-webhook-url"}
@@ -102,7 +115,7 @@ func (a *Auth) claimSettings() []*Setting {
 			Usage: "claim that names one of the rules' roles"},
 		{Name: "auth-client-claim", Kind: Text(&c.Client, "NAME"), Only: ByJWT, Field: "jwtauth.ClaimNames.Client",
 			Usage: "claim, such as sub, that must equal the client id or its prefix before a colon, to prevent impersonation; if unset, any client may use a token"},
-		{Name: "auth-require-exp", Kind: Switch(&a.JWT.RequireExpiry), Default: "false", Only: ByJWT,
+		{Name: "auth-require-exp", Kind: Switch(&a.requireExpiry), Default: "true", Only: ByJWT,
 			Usage: "refuse tokens without an exp claim, which never expire"},
 		{Name: "auth-issuer", Kind: Text(&a.JWT.Issuer, "TEXT"), Only: ByJWT,
 			Usage: "required value of the iss claim"},

@@ -26,6 +26,8 @@ func (o *Server) Read(t Table, from Sources) (problems []error) {
 	o.finish()
 	if o.OnePort {
 		problems = append(problems, o.useOnePort(t, from.Env)...)
+	} else if listen := t.find("listen"); o.Dev && !listen.IsSet() {
+		o.Listen, listen.text = devListen, devListen
 	}
 	problems = append(problems, o.check(t, slices.ContainsFunc(problems, isUnread))...)
 	return slices.CompactFunc(problems, func(a, b error) bool { return a.Error() == b.Error() })

@@ -35,11 +35,12 @@ func (o *Server) useOnePort(t Table, env map[string]string) (problems []error) {
 	if o.APIListen != "" {
 		problems = append(problems, t.find("api-listen").Invalid("cannot be set together with one-port, which serves the API at the listen address"))
 	}
-	if one := t.find("one-port"); !o.Dev && o.Store != StoreMemory && !o.Shared() && o.files.redisURL == "" && !o.Archive.Given(t) {
-		one.warnings = append(one.warnings, "rooms are kept in the data folder, which a platform empties at each deploy unless it is on a volume: set WEFT_ARCHIVE_URL")
-	}
 	if !hasEntries(o.APIKeys) {
 		problems = append(problems, Invalid("one-port", "needs an API key, because everyone can reach the API: run `weft keys new`, and put the entry that it prints into WEFT_API_KEYS or --api-keys-file"))
+	}
+	storageChosen := o.Shared() || o.Archive.Given(t) || t.find("data-dir").IsSet() || t.find("store").IsSet()
+	if !storageChosen && !o.Dev {
+		problems = append(problems, Invalid("one-port", "needs a place for the rooms, because a platform empties ./data at each deploy: set WEFT_ARCHIVE_URL to a bucket or Postgres, or WEFT_DATA_DIR to a volume"))
 	}
 	return problems
 }

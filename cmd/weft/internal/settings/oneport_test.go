@@ -21,8 +21,9 @@ func TestOnePortAddresses(t *testing.T) {
 		port, adminVariable, args string
 		listen, admin, warning    string
 	}{
-		"PORT alone is ignored":     {port: "10000", listen: ":8080", admin: "127.0.0.1:9090"},
-		"a wrong PORT alone too":    {port: "http", listen: ":8080", admin: "127.0.0.1:9090"},
+		"PORT alone is ignored":     {port: "10000", listen: "127.0.0.1:8080", admin: "127.0.0.1:9090"},
+		"a wrong PORT alone too":    {port: "http", listen: "127.0.0.1:8080", admin: "127.0.0.1:9090"},
+		"dev in a container":        {args: "--listen :8080", listen: ":8080", admin: "127.0.0.1:9090"},
 		"PORT":                      {port: "10000", args: "--one-port", listen: ":10000"},
 		"no PORT":                   {args: "--one-port", listen: ":8080"},
 		"in the image":              {port: "9090", adminVariable: imageAdminListen, args: "--one-port", listen: ":9090"},
@@ -80,14 +81,14 @@ func TestWebhooksInVariables(t *testing.T) {
 	}
 }
 
-func TestOnePortWarnsOfAFolder(t *testing.T) {
-	for args, want := range map[string]bool{"": true, "--archive-url ./archive": false, "--store memory": false} {
+func TestOnePortNeedsChosenStorage(t *testing.T) {
+	for args, want := range map[string]bool{"": true, "--archive-url ./archive": false, "--store memory": false, "--data-dir ./data": false, "--redis-url redis://h": false} {
 		o := new(Server)
 		table := o.Table()
 		env := map[string]string{"WEFT_API_KEYS": "[" + aKey + "]", "WEFT_AUTH_JWT_SECRET": strings.Repeat("s3", 16)}
 		err := errors.Join(o.Read(table, Sources{Args: append(strings.Fields(args), "--one-port"), Env: env})...)
-		if warned := strings.Join(table.Warnings(), "\n"); err != nil || strings.Contains(warned, "set WEFT_ARCHIVE_URL") != want {
-			t.Errorf("%q: warnings %q, error %v", args, warned, err)
+		if (err != nil) != want || want && !strings.Contains(err.Error(), "set WEFT_ARCHIVE_URL") || len(table.Warnings()) > 0 {
+			t.Errorf("%q: warnings %q, error %v", args, table.Warnings(), err)
 		}
 	}
 }

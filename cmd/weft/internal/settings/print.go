@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -22,6 +23,17 @@ func (t Table) Help(inFile bool) string {
 		}
 	}
 	return b.String()
+}
+
+// Only returns the part of the table that has the named settings.
+func (t Table) Only(names []string) (part Table) {
+	for _, g := range t {
+		g.Settings = slices.DeleteFunc(slices.Clone(g.Settings), func(s *Setting) bool { return !slices.Contains(names, s.Name) })
+		if len(g.Settings) > 0 {
+			part = append(part, g)
+		}
+	}
+	return part
 }
 
 func (s *Setting) help() string {

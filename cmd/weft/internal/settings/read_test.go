@@ -162,12 +162,12 @@ var promised = map[string]string{
 	"gather": "4ms", "ping-interval": "25s", "pong-timeout": "10s", "handshake-timeout": "10s", "write-timeout": "10s",
 	"token-grace": "25s", "shutdown-timeout": "30s", "log-level": "info", "log-format": "text",
 	"redis-url": "", "redis-url-file": "", "redis-ca-file": "", "redis-cert-file": "", "redis-key-file": "", "redis-tls-skip-verify": "false", "redis-max-connections": "0", "gossip-key-file": "", "auth-jwt-secret-file": "", "auth-negative-ttl": "10s", "redis-prefix": "weft:", "node-name": "", "join": "", "gossip-listen": ":7946", "gossip-advertise": "", "peer-listen": ":7947", "peer-advertise": "", "gossip-key": "",
-	"files": "false", "max-file-bytes": "64MiB", "max-room-file-bytes": "2GiB", "max-uploads-per-minute": "600", "upload-bytes-per-second": "16MiB",
+	"files": "true", "max-file-bytes": "64MiB", "max-room-file-bytes": "2GiB", "max-uploads-per-minute": "600", "upload-bytes-per-second": "16MiB",
 	"wal": "auto", "cluster-id": "", "gossip-insecure": "false",
 	"lease-ttl": "2s", "accept-rate": "0", "max-connection-age": "0s", "rebalance": "false", "drain-rate": "0", "start-timeout": "1m", "drain-timeout": "45s", "max-session-buffer": "1MiB", "max-node-buffer": "64MiB", "max-log-bytes": "32MiB", "max-out-bytes": "64MiB",
 	"memory-limit": "", "max-sessions-per-client": "20", "max-frames-per-second": "1000", "max-bytes-per-second": "16MiB", "max-joins-per-second": "100", "max-connections-per-address": "0", "max-joins-per-address": "0", "max-frames-per-address": "0", "max-bytes-per-address": "0", "trusted-proxies": "",
 	"auth-jwt-secret": "", "auth-jwks-url": "", "auth-public-key-file": "", "auth-webhook-url": "", "auth-webhook-headers": "",
-	"auth-room-claim": "roomId", "auth-write-claim": "canWrite", "auth-metadata-claim": "metadata", "auth-role-claim": "role", "auth-client-claim": "", "auth-require-exp": "false", "auth-issuer": "", "auth-audience": "",
+	"auth-room-claim": "roomId", "auth-write-claim": "canWrite", "auth-metadata-claim": "metadata", "auth-role-claim": "role", "auth-client-claim": "", "auth-require-exp": "true", "auth-issuer": "", "auth-audience": "",
 }
 
 func TestHelpListsEverySetting(t *testing.T) {

@@ -13,8 +13,8 @@ type RoomFiles struct {
 
 func (f *RoomFiles) settings() []*Setting {
 	return []*Setting{
-		{Name: "files", Kind: Switch(&f.On), Default: "false",
-			Usage: "let clients and backends store files, such as images, in rooms. They are kept in the data folder or the archive, so a cluster needs archive-url. On by default with dev"},
+		{Name: "files", Kind: Switch(&f.On), Default: "true",
+			Usage: "let clients and backends store files, such as images, in rooms. They are kept in the data folder or the archive, so in a cluster without archive-url the default is false"},
 		{Name: "max-file-bytes", Kind: storedSize(&f.MaxFileBytes, 1<<10, filestore.MaxSize), Default: "64MiB",
 			Usage: "maximum size of a file; a larger one gets 413"},
 		{Name: "max-room-file-bytes", Kind: storedSize(&f.MaxRoomBytes, 1<<10, 1<<50), Default: "2GiB",
@@ -29,9 +29,9 @@ func (f *RoomFiles) settings() []*Setting {
 // chooseFiles decides whether files are on. hasPlace is false in a cluster without an archive.
 func (o *Server) chooseFiles(t Table, hasPlace bool) error {
 	files := t.find("files")
-	if o.Dev && !files.IsSet() && hasPlace {
-		o.Files.On = true
-		files.text = "true"
+	if !files.IsSet() && !hasPlace {
+		o.Files.On = false
+		files.text = "false"
 	}
 	if o.Files.On && !hasPlace {
 		return files.Invalid("needs archive-url in a cluster, because files are not kept in Redis: set it to a bucket or a Postgres database")

@@ -61,6 +61,16 @@ const (
 	StoreMemory = "memory"
 )
 
+// devListen is the default of listen with dev.
+const devListen = "127.0.0.1:8080"
+
+// Common names the settings that most teams set, which are the only ones in the help.
+var Common = []string{
+	"listen", "one-port", "admin-listen", "api-keys-file", "allowed-origins", "dev", "rules-file", "data-dir", "archive-url", "files",
+	"redis-url", "cluster-id", "join", "gossip-key-file", "memory-limit", "trusted-proxies", "log-format",
+	secretName, secretFileName, "auth-jwks-url", "auth-webhook-url",
+}
+
 // Table returns the settings, bound to the fields of o.
 func (o *Server) Table() Table {
 	const mib = 1 << 20
@@ -68,9 +78,9 @@ func (o *Server) Table() Table {
 	return Table{
 		{"Listening", []*Setting{
 			{Name: "listen", Kind: Address(&o.Listen), Default: ":8080",
-				Usage: "address that browsers connect to, which also answers /livez and /readyz; port 0 picks a free port and logs it"},
+				Usage: "address that browsers connect to, which also answers /livez and /readyz; port 0 picks a free port and logs it. With dev, the default is " + devListen},
 			{Name: "one-port", Kind: Switch(&o.OnePort), Default: "false",
-				Usage: "also serve the HTTP API, the admin page and /metrics to holders of an API key at the listen address, which then defaults to the port in the variable PORT; admin-listen then defaults to none"},
+				Usage: "also serve the HTTP API, the admin page and /metrics to holders of an API key at the listen address, which then defaults to the port in the variable PORT; admin-listen then defaults to none. It needs an archive, a Redis, or an explicit data-dir or store"},
 			{Name: "admin-listen", Kind: AddressOrNone(&o.AdminListen), CanEmpty: true, Default: "127.0.0.1:9090",
 				Usage: "address of the admin page, /livez, /readyz and /metrics; empty disables them"},
 			{Name: "admin-known-hosts", Kind: List(&o.AdminHosts, "NAME,…"),
@@ -84,9 +94,9 @@ func (o *Server) Table() Table {
 			{Name: "api-keys", Kind: FileContent("YAML"), Secret: true,
 				Usage: "the content of an api-keys-file, for platforms that cannot mount files: [{id: ops, sha256: …, scopes: [rooms:read]}]"},
 			{Name: "allowed-origins", Kind: List(&sockets.AllowedOrigins, "ORIGIN,…"), Field: "wsconn.Config.AllowedOrigins",
-				Usage: "origins of the pages that may connect, such as https://app.example.com, or https://*.example.com for all subdomains; empty allows any"},
+				Usage: "origins of the pages that may connect, such as https://app.example.com, or https://*.example.com for all subdomains; empty allows any, or with dev only local ones"},
 			{Name: "dev", Kind: Switch(&o.Dev), Default: "false",
-				Usage: "for development only: any token may read and write every room, and / is the playground"},
+				Usage: "for development only: any token may read and write every room, and / is the playground. It admits only this machine unless listen or one-port is set"},
 		}},
 		{"Rules", []*Setting{
 			{Name: "rules-file", Kind: Text(&o.files.rules, "FILE"),
@@ -240,7 +250,7 @@ func (o *Server) Table() Table {
 			{Name: "log-format", Kind: Choice(&o.LogFormat, "text", "json"), Default: "text",
 				Usage: "format of the log, which goes to standard error"},
 		}},
-		{"Authorization (choose one of the first five settings)", o.Auth.settings()},
+		{"Authorization (choose one secret, source of keys or webhook)", o.Auth.settings()},
 	}
 }
 
@@ -267,6 +277,7 @@ func (o *Server) Archived() bool { return o.Archive.URL != "" }
 
 // finish copies settings that several configs need.
 func (o *Server) finish() {
+	o.Auth.finish()
 	o.Rooms.AuthorizeTimeout = o.Sockets.HandshakeTimeout
 	o.Rooms.MaxWaitingBytes = o.Sockets.MaxQueueBytes
 	o.Cluster.AuthorizeTimeout = o.Sockets.HandshakeTimeout
