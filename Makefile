@@ -1,8 +1,8 @@
 # Weft. `make run` serves the playground, `make test` runs the tests.
 # `make help` lists the rest, which are in make/.
 
-SHELL := /bin/bash
-.SHELLFLAGS := -eu -o pipefail -c
+# The options are not in .SHELLFLAGS, which macOS's make 3.81 ignores.
+SHELL := /bin/bash -eu -o pipefail
 .DEFAULT_GOAL := help
 MAKE_DIR := $(dir $(lastword $(MAKEFILE_LIST)))make
 include $(MAKE_DIR)/variables.mk

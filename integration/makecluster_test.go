@@ -136,6 +136,16 @@ func TestMakeClusterWithoutARedis(t *testing.T) {
 	}
 }
 
+// macOS's make ignores .SHELLFLAGS.
+func TestMakeReportsAFailedBuildWithoutShellFlags(t *testing.T) {
+	machine := newFreshMachine(t)
+	writeProgram(t, filepath.Join(machine.path, "failing-go"), []byte("#!/bin/sh\necho 'no such module'; exit 1\n"))
+	out, err := machine.make(t.Context(), t, ".SHELLFLAGS=-c", "GO_BUILD=failing-go", "BINARY_NEEDS=", "bin/weft").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "no such module") {
+		t.Errorf("error %v:\n%s", err, out)
+	}
+}
+
 // makeCluster is a running `make cluster`.
 type makeCluster struct{ *program.Process }
 

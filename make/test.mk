@@ -49,7 +49,7 @@ test-benchmarks: ## run every Go benchmark once
 .PHONY: test-valkey
 test-valkey: ## run the cluster's Go tests against Valkey
 	mkdir -p bin/as-redis
-	$(INSTALL) valkey-server -- $(SHELL) -ec 'ln -sf "$$(type -P valkey-server)" bin/as-redis/redis-server; \
+	$(INSTALL) valkey-server -- $(SHELL) -c 'ln -sf "$$(type -P valkey-server)" bin/as-redis/redis-server; \
 	  PATH="$(abspath bin/as-redis):$$PATH"; redis-server --version; \
 	  go test -count=1 -parallel 8 -timeout 15m $$(go list ./cluster/... | grep -v /replog)'
 

@@ -87,6 +87,7 @@ func TestEmbeddedRedisPassword(t *testing.T) {
 			}
 			cmd := exec.CommandContext(t.Context(), words[0], words[1:]...)
 			cmd.Dir = root
+			cmd.Env = append(os.Environ(), "LC_ALL=C") // Redis 7.2 and later exit if the machine lacks the locale
 			return cmd
 		}
 		login, server := command(node.InitContainers[0]), command(redis.Containers[0], "--port", "0", "--unixsocket", "socket")

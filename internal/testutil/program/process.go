@@ -53,9 +53,11 @@ func Start(name string, cmd *exec.Cmd) (*Process, error) {
 	return p, nil
 }
 
-// Environment returns this process's environment without any Weft settings, and with more appended.
+// Environment returns this process's environment without any Weft settings, and with more appended. It has
+// the collation C, because Redis 7.2 and later exit if they inherit a locale that the machine lacks.
 func Environment(more ...string) []string {
-	return append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "WEFT_") }), more...)
+	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "WEFT_") || strings.HasPrefix(v, "LC_ALL=") })
+	return slices.Concat(inherited, []string{"LC_COLLATE=C"}, more)
 }
 
 // ErrExited is wrapped by the error from [Process.Await] if the process exits before it is ready.

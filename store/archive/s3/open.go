@@ -95,3 +95,10 @@ func (c credentials) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	}
 	return found, err
 }
+
+// InvalidateCredentials lets the SDK drop cached credentials that the bucket has rejected as expired, before it retries.
+func (c credentials) InvalidateCredentials(rejected aws.Credentials) {
+	if cache, ok := c.CredentialsProvider.(*aws.CredentialsCache); ok {
+		cache.InvalidateCredentials(rejected)
+	}
+}

@@ -7,8 +7,8 @@ import type { Mode } from '../modes'
 import type { Patch } from '../view'
 
 const secret = 'the-judge-signs-its-tokens-with-this-text'
-/** The environment of the server's processes. */
-export const env = { ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('WEFT_'))), WEFT_AUTH_JWT_SECRET: secret }
+/** The environment of the server's processes. Redis 7.2 and later exit if they inherit a locale that the machine lacks. */
+export const env = { ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('WEFT_'))), WEFT_AUTH_JWT_SECRET: secret, LC_ALL: 'C' }
 
 export function token(roomId: string, canWrite: boolean, sub?: string, role?: string): string {
   const exp = Date.UTC(2100, 0) / 1000
