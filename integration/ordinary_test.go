@@ -25,6 +25,11 @@ func TestOrdinaryUse(t *testing.T) {
 	for _, name := range []string{"editing", "together", "keeping", "images", "album", "tablet", "recipes", "sequences", "careless"} {
 		t.Run(name, func(t *testing.T) { runOrdinary(t, name, setup, firefox) })
 	}
+	t.Run("safety", func(t *testing.T) {
+		archive := t.TempDir()
+		archiveCommand(t, "init", archive)
+		runOrdinary(t, "safety", startOrdinary(t, archive, "--rules-file", fileWith(t, "extends: woven-canvas\nmode: report")))
+	})
 	t.Run("tabs", func(t *testing.T) {
 		local.Need(t, "Xvfb")
 		runOrdinary(t, "tabs", setup)

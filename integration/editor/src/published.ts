@@ -23,4 +23,4 @@ export function connect(store: { adapters: object[] }, { url, room, getToken, ed
   }
 }
 
-export { clearStorage, createAssetProvider, sendUnsentWork } from '../../../npm/dist/browser'
+export { clearStorage, createAssetProvider, sanitizeState, sendUnsentWork } from '../../../npm/dist/browser'

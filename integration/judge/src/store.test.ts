@@ -1,7 +1,7 @@
 // The browser module with a store that a framework keeps, wraps or initializes again.
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
-import { CanvasStore } from '@woven-ecs/canvas-store'
+import { CanvasStore, defineCanvasComponent } from '@woven-ecs/canvas-store'
 import { connect } from '../../../npm/src/browser'
 import { Client, openClients } from '../../../npm/src/browser/client'
 import { sendUnsent } from '../../../npm/src/browser/unsent'
@@ -120,4 +120,49 @@ await test('a logout sends the initial state before the offline edits of it, but
     for (const [i, { messageId }] of tab.sent.entries()) tab.hear({ type: 'ack', messageId, timestamp: 2 + i })
     assert.deepEqual([await left, tab.patches()], [[], [...(timestamp ? [] : [template]), { [note]: { x: 5 } }]])
   }
+})
+
+await test("a store with the editor's components needs the option editor, which may be null", async () => {
+  const own = Object.fromEntries(['block', 'text', 'held'].map((name) => [name, defineCanvasComponent({ name, sync: 'document' }, {})]))
+  const build = { ...components, ...own }
+  await assert.rejects(openTab({ build }), /needs the option editor.*null/)
+  const tab = await joinedTab({ build }, { editor: null })
+  assert.deepEqual([tab.client.state.status, tab.events], ['saved', []])
+})
+
+const notes = (name: string, count: number, _exists = true) => Object.fromEntries(Array.from({ length: count }, (_, n) => [`${name}${n}/Note`, { _exists }]))
+
+/** Returns a function that gives a tab a change of the room, runs some frames, and returns the status and `failing`. */
+function changesFor(tab: Awaited<ReturnType<typeof joinedTab>>) {
+  let timestamp = 1
+  return async (patch: object, withSystems: boolean) => {
+    tab.hear({ type: 'patch', clientId: 'backend', documentPatches: [patch], timestamp: ++timestamp })
+    for (let frame = 0; frame < 30; frame++) {
+      if (withSystems) await tab.canvas.runSystems()
+      tab.frame()
+    }
+    await pass(0)
+    return [tab.client.state.status, tab.client.state.failing]
+  }
+}
+
+await test('a board that the world cannot hold is failing until it fits, with one error', async (t) => {
+  t.mock.method(console, 'error', () => {})
+  const tab = await joinedTab()
+  const change = changesFor(tab)
+  assert.deepEqual(await change(notes('n', 300), true), ['saving', true])
+  await assert.rejects(tab.client.saved(), /world is full/)
+  assert.deepEqual(tab.events.map(({ key, error }) => [key, /maxEntities/.test(String(error))]), [['', true]])
+  tab.canvas.moveCursor('cursor') // the application has slots left
+  assert.deepEqual(await change(notes('n', 100, false), true), ['saved', undefined])
+  assert.equal(Object.keys(tab.frame()).filter((key) => /^n\d+\//.test(key)).length, 200)
+})
+
+await test('a world that runs no system is failing once its slots have run out, and the error says why', async (t) => {
+  t.mock.method(console, 'error', () => {})
+  const tab = await joinedTab()
+  const change = changesFor(tab)
+  assert.deepEqual(await change(notes('a', 150), false), ['saved', undefined])
+  assert.deepEqual(await change({ ...notes('a', 150, false), ...notes('b', 150) }, false), ['saving', true])
+  assert.match(String(tab.events[0].error), /frees? the slots.*defineSystem/)
 })

@@ -2,7 +2,7 @@
 // on top.
 import { keyPrefixOf } from './boards.js'
 import { Confirmed } from './confirmed.js'
-import { isSelectionLock, componentsWithoutDeltas } from './editor/fields.js'
+import { isSelectionLock, componentsWithoutDeltas, validateEditor } from './editor/fields.js'
 import { Files } from './files/index.js'
 import { validatePhotoSide } from './files/photos.js'
 import { FrameSync } from './frame-sync.js'
@@ -65,17 +65,18 @@ export class Client {
     const world = internalsOf(store)
     if (typeof options.room !== 'string' || !options.room) throw new TypeError("weft: connect() needs room, the room's id")
     validateAccess('connect', options)
+    validateEditor(options.editor, world.defs)
     validatePhotoSide('connect', options.maxPhotoSide)
     const tab = platform.id()
     const address = socketUrlOf(options.url, options.room, options.clientId || platform.id())
-    const schema = schemaOf(world.defs, options.trees, options.editor && componentsWithoutDeltas)
+    const schema = schemaOf(world.defs, options.trees, options.editor ? componentsWithoutDeltas : [])
     const redraw = (key: string) => void (schema(key) && this.frameSync.worldWriter.dirty.add(key))
     const confirmed = new Confirmed((key) => {
       this.persistence.storage?.copy.markDirty(key)
       redraw(key)
     })
     this.pending = new Pending(tab, confirmed, schema, redraw, !!options.editor)
-    this.presence = new Presence(redraw, options.editor && isSelectionLock)
+    this.presence = new Presence(redraw, options.editor ? isSelectionLock : undefined)
     this.persistence = new Persistence(
       platform,
       options.room,
@@ -303,7 +304,7 @@ export class Client {
     const { canWrite = true, role } = this.#sessionInfo ?? {}
     const { hasWaitingFiles, isLoaded: loaded } = this.frameSync
     const unsaved = this.pending.edits.length > 0 || this.files.uploads.owned.length > 0 || hasWaitingFiles
-    const failing = this.frameSync.isFailing || !!this.#exception || undefined
+    const failing = !!this.frameSync.failure || !!this.#exception || undefined
     let status: State['status'] = unsaved || failing ? 'saving' : 'saved'
     if (link !== 'joined') status = link
     else if (!this.#readySession) status = 'connecting'
@@ -336,8 +337,7 @@ export class Client {
       const check = () => {
         if (this.#readySession) edits ??= new Set(this.pending.edits)
         if (this.#exception) reject(this.#exception)
-        else if (this.frameSync.isFailing)
-          reject(new Error("weft: the editor's frames keep failing, so the screen may differ from the room"))
+        else if (this.frameSync.failure) reject(new Error(`weft: ${this.frameSync.failure}`))
         else if (edits && !this.pending.edits.some((edit) => edits!.has(edit) || edit.piece)) resolve()
         else if (this.connection.reason) reject(new Error(`weft: the room is closed: ${this.connection.reason}`))
         else return

@@ -31,6 +31,9 @@ export interface FrameSyncOwner {
   update(): void
 }
 
+const fullWorld =
+  'the world is full, so the screen may lack a part of the board. Either the board has more entities than the maxEntities of the World, or the world runs no system, and only then does it free the slots of removed entities: give world.execute a system from defineSystem, not a plain function'
+
 export class FrameSync {
   /** Whether a frame has drawn the room's document. */
   isLoaded = false
@@ -49,9 +52,8 @@ export class FrameSync {
       (key) => this.#view(key),
       (key, error) => owner.emit('error', { key, error }),
     )
-    this.#editor =
-      options.editor &&
-      new WovenEditor(
+    if (options.editor)
+      this.#editor = new WovenEditor(
         options.editor,
         {
           world,
@@ -75,8 +77,10 @@ export class FrameSync {
       )
   }
 
-  get isFailing(): boolean {
-    return this.#editor?.isFailing ?? false
+  /** Why the screen may differ from the room at present, if it may. */
+  get failure(): string | undefined {
+    if (this.worldWriter.isFull) return fullWorld
+    return this.#editor?.isFailing ? "the editor's frames keep failing, so the screen may differ from the room" : undefined
   }
 
   /** Whether the user has added files that are not on the board yet. */
@@ -112,14 +116,22 @@ export class FrameSync {
     edits.push(...this.#capture()) // the selections that have just been ended
     // The history must have the user's changes before the room's texts are merged into its steps.
     if (edits.length > 0) this.world.pushToHistory(edits)
+    const wasFull = worldWriter.isFull
     const drawn = worldWriter.draw((key) => owner.pending.edits.some((edit) => key in edit.patch))
+    if (worldWriter.isFull && !wasFull) this.#reportFullWorld()
     this.#editor?.endFrame(worldWriter.written)
     // The history ends a step after some frames without a change by the user. It counts an empty change, but does not record it.
     const isBusy = edits.length > 0 || this.#editor?.continuesStep
     this.world.pushToHistory([mutationOf(drawn, origins.room), ...(isBusy ? [mutationOf({}, origins.world)] : [])])
     const wasLoaded = this.isLoaded
     this.isLoaded = owner.hasJoined
-    if (changed || this.isLoaded !== wasLoaded) owner.update()
+    if (changed || this.isLoaded !== wasLoaded || worldWriter.isFull !== wasFull) owner.update()
+  }
+
+  #reportFullWorld(): void {
+    const error = new Error(`weft: ${fullWorld}`)
+    console.error(error)
+    this.owner.emit('error', { key: '', error })
   }
 
   /** Reports whether the store's world may be used, and prepares a world that has taken the place of one without entities. */

@@ -9,6 +9,7 @@ import type { AssetProvider, FileAccess, Options, Room, SendOptions, UnsentWork 
 import { deleteStored, listUnsent, sendUnsent } from './unsent.js'
 import { provideRandomUUID } from './uuid.js'
 
+export { sanitizeState } from './editor/sanitize.js'
 export { FileError } from './files/error.js'
 export type * from './types.js'
 

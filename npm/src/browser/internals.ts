@@ -117,9 +117,6 @@ function validateStore({ options, adapters, ecsAdapter, pendingInitialState }: P
     : 'this store is still connected, or has been connected to another room; close its room first, and create a store for each room'
 }
 
-/** The fraction of a world's entity slots that is left for the application's short-lived entities, such as commands and handles. */
-const reservedFraction = 0.02
-
 export type StoreInternals = ReturnType<typeof internalsOf>
 
 export function internalsOf(canvasStore: object) {
@@ -237,14 +234,15 @@ export function internalsOf(canvasStore: object) {
     singleton: (name: string): Fields | undefined => (ecs.ctx ? singletonDef(name)?.snapshot(ecs.ctx) : undefined),
     setSingleton: (name: string, fields: Fields): void => singletonDef(name)?.patch(ecs.ctx, fields),
 
-    /** Reports whether another entity would take a slot that the application may need. */
-    isPoolNearlyFull(): boolean {
-      let needed = ecs.ctx.pool.getSize() * reservedFraction
+    slotCount: (): number => ecs.ctx.pool.getSize(),
+
+    /** Reports whether the world has room for so many more entities. */
+    hasFreeSlots(count: number): boolean {
       for (let word of new Int32Array(ecs.ctx.pool.getBuffer(), 4)) {
-        for (; word !== 0; word &= word - 1) needed--
-        if (needed < 0) return false
+        for (; word !== 0; word &= word - 1) count--
+        if (count <= 0) return true
       }
-      return true
+      return false
     },
 
     /** Returns a singleton as the world has it. */

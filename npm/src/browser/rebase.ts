@@ -151,10 +151,10 @@ export function mergeTexts(pending: Pending, validText: ValidText, isOnItsWay: (
       .filter((change) => pending.mayBeSent(change.edit) && !isOnItsWay(change.edit))
       .map((change) => change.edit.sentTexts?.[key] ?? { base, mine: change.mine })
     if (sent.some(({ mine }) => mine === theirs)) continue // only an ack is missing
-    const stored = sent
-      .reverse()
-      .find((text) => includesChanges(text.base, text.mine, theirs, field) && !includesChanges(text.base, text.mine, base, field))
-    const { text, hasConflict, lost } = mergeText(stored?.mine ?? base, last.mine, theirs, field)
+    const isIn = (other: string, text: (typeof sent)[number]) =>
+      includesChanges(field.clean(text.base), text.mine, field.clean(other), field)
+    const stored = sent.reverse().find((text) => isIn(theirs, text) && !isIn(base, text))
+    const { text, hasConflict, lost } = mergeText(stored?.mine ?? field.clean(base), last.mine, field.clean(theirs), field)
     for (const change of run) {
       if (pending.mayBeSent(change.edit)) change.edit.sentTexts = { [key]: { base, mine: change.mine }, ...change.edit.sentTexts }
       change.edit.patch[key] = { ...change.edit.patch[key], [field.name]: text }

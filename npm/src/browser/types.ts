@@ -10,8 +10,8 @@ export interface Options {
   room: string
   /** Returns a fresh token. If it throws, the page is offline and asks again. If it returns null, the room closes, and the page still asks for a while. */
   getToken: () => Token | null | Promise<Token | null>
-  /** The Woven Canvas editor, if the store is that editor's. With it, text is saved as it is typed. */
-  editor?: object | undefined
+  /** The Woven Canvas editor. A store with that editor's components needs it, or `null` where there is none, as in a test or a worker. */
+  editor?: object | null | undefined
   /** The subject that the tokens will have. With it, the user's board opens and is stored even if `getToken` fails. */
   user?: string | undefined
   /** Lets tokens of any subject send the work of `user`, as when a guest may change their name. */
@@ -22,7 +22,7 @@ export interface Options {
   tokenInUrl?: boolean | undefined
   /** The links that must form no cycle, such as `block.parentId`. By default, every `field.ref()` named `parent` or `parentId`. */
   trees?: string[] | undefined
-  /** Scales the editor's photos down to so many pixels on their longer side before their upload, which also drops their location. */
+  /** Scales the editor's photos down to so many pixels on their longer side before their upload. */
   maxPhotoSide?: number | undefined
 }
 
@@ -81,7 +81,7 @@ export interface State {
   /** It is true until the server says otherwise, and false while the status is `closed`. */
   readonly canWrite: boolean
   readonly role?: string
-  /** Whether the editor's frames keep failing, or the module has had an exception, so that the screen may differ from the room. The status is then never `saved`. */
+  /** Whether the world is full, the editor's frames keep failing, or the module has had an exception, so that the screen may differ from the room. The status is then never `saved`. */
   readonly failing?: boolean
   /** Whether edits or uploads wait for the room. */
   readonly unsaved: boolean
@@ -120,7 +120,7 @@ export interface Room {
   /** Calls the listener now and after each change, until the result is called. */
   subscribe: (listener: (state: State) => void) => () => void
   on: <K extends keyof Events>(type: K, listener: (event: Events[K]) => void) => () => void
-  /** Waits until the room has answered the edits and uploads so far. It rejects if the status becomes `closed`, or if an upload or the editor keeps failing. */
+  /** Waits until the room has answered the edits and uploads so far. It rejects if the status becomes `closed`, if an upload keeps failing, or if the state has `failing`. */
   saved: () => Promise<void>
   files: RoomFiles
   /** Calls `getToken` ahead of time, as after a change of the user's rights. */

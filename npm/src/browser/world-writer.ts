@@ -30,6 +30,9 @@ export function findCycle(start: string, field: string, view: (key: string) => F
 /** A world frees the slots of removed entities within this many frames. */
 const slotReleaseFrames = 10
 
+/** The fraction of a world's entity slots that is left for the application's short-lived entities, such as commands and handles. */
+const reservedFraction = 0.02
+
 export class WorldWriter {
   /** The keys that may have to be drawn again. */
   readonly dirty = new Set<string>()
@@ -39,6 +42,9 @@ export class WorldWriter {
   readonly written = new Set<string>()
   /** The keys that wait for a free slot in the world, and the frames that each has waited. */
   readonly #waiting = new Map<string, number>()
+  /** Whether the reserved slots hold all entities that wait. If not, they stay free, so that the user can still delete some. */
+  #mayUseReserve = false
+  #framesWithoutSlots = 0
   /** The components as the document has them, before any link is left out. */
   readonly #wanted = new Map<string, Fields>()
   readonly #keysByEntity = new KeyIndex()
@@ -83,26 +89,40 @@ export class WorldWriter {
     return wanted ? { ...this.world.state[key], ...wanted } : deletion
   }
 
+  /** Whether the world has no slot for a component, or none at all, although it has had time to free some. */
+  get isFull(): boolean {
+    for (const frames of this.#waiting.values()) if (frames > slotReleaseFrames) return true
+    return this.#framesWithoutSlots > slotReleaseFrames
+  }
+
   referrersOf(id: string): Iterable<string> {
     return this.#referrers.get(id) ?? []
   }
 
+  #hasUnreservedSlot(): boolean {
+    return this.world.hasFreeSlots(Math.floor(this.world.slotCount() * reservedFraction) + 1)
+  }
+
   #retryWaiting(): void {
-    const isNearlyFull = this.#waiting.size > 0 && this.world.isPoolNearlyFull()
+    this.#framesWithoutSlots = this.world.hasFreeSlots(1) ? 0 : this.#framesWithoutSlots + 1
+    if (this.#waiting.size === 0) return
+    const hasSlot = this.#hasUnreservedSlot()
+    this.#mayUseReserve = this.world.hasFreeSlots(new Set(Array.from(this.#waiting.keys(), entityOf)).size)
     for (const [key, frames] of this.#waiting) {
       this.#waiting.set(key, frames + 1)
-      if (!isNearlyFull || frames + 1 === slotReleaseFrames) this.dirty.add(key)
+      if (hasSlot || (this.#mayUseReserve && frames + 1 >= slotReleaseFrames)) this.dirty.add(key)
     }
   }
 
-  /** Allocates a slot for a component's entity, and reports whether it has one. It throws, once, if the world stays full. */
+  /** Allocates a slot for a component's entity, and reports whether it has one. */
   #allocateSlot(key: string, waited: number): boolean {
-    if (!isSingleton(key) && !this.world.hasEntity(entityOf(key)) && this.world.isPoolNearlyFull()) {
+    const needsSlot = !isSingleton(key) && !this.world.hasEntity(entityOf(key))
+    const getsReserved = this.#mayUseReserve && waited >= slotReleaseFrames && this.world.hasFreeSlots(1)
+    if (needsSlot && !getsReserved && !this.#hasUnreservedSlot()) {
       this.#waiting.set(key, waited)
-      if (waited !== slotReleaseFrames) return false
+      return false
     }
     this.world.addEntity(entityOf(key))
-    this.#waiting.delete(key)
     return true
   }
 

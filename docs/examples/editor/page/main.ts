@@ -2,7 +2,7 @@
 
 import type { Schemas } from '@weftsync/weft'
 // This import comes before the editor's, which would not start on plain HTTP otherwise.
-import { connect, createAssetProvider, type Room } from '@weftsync/weft/browser'
+import { connect, createAssetProvider, sanitizeState, type Room } from '@weftsync/weft/browser'
 import { Controls, DeselectAll, type Editor, type EditorResources } from '@woven-canvas/core'
 import { WovenCanvas, type WovenCanvasProps } from '@woven-canvas/vue'
 import '@woven-canvas/vue/style.css'
@@ -75,7 +75,7 @@ async function preview(at: string) {
   const { state } = await call<Schemas['Snapshot']>(`${roomUrl}/history/${encodeURIComponent(at)}`)
   const { url, user } = await call<TokenResponse>(`${roomUrl}/token`)
   const assetProvider = createAssetProvider({ url, room, getToken: () => tokenFor(room), user: user.id })
-  mount({ initialState: { ...state, ...cameraOn(state) }, assetProvider, editor: { readonly: true } })
+  mount({ initialState: { ...sanitizeState(state), ...cameraOn(state) }, assetProvider, editor: { readonly: true } })
 }
 
 async function list() {

@@ -108,6 +108,17 @@ await test('an album', async (t) => {
     assert.deepEqual(scaled.map((bytes) => [bytes.includes('PNG'), bytes.includes('Lisbon')]).sort(), [[false, false], [true, false]])
   })
 
+  await t.test('keeps a photo upright and without its location if it is not scaled, while files.put changes no byte', async () => {
+    await ada.visit('unscaled')
+    const photo = upright(Buffer.from(await ada.page.evaluate(paintNoise, 'image/jpeg', 120, 60, 255), 'base64'), 'Lisbon')
+    await ada.drop(file('image/jpeg', photo))
+    await bob.visit('unscaled')
+    await bob.seesImages('60')
+    await ada.page.evaluate((bytes) => window.board!.room.files.put('raw', new Blob([Uint8Array.from(bytes)], { type: 'image/jpeg' })), [...photo])
+    const stored = (await storedFiles('unscaled')).map((bytes) => [bytes.includes('Lisbon'), bytes.equals(photo)])
+    assert.deepEqual(stored.sort(), [[false, false], [true, true]])
+  })
+
   await t.test("names a proxy's limit, which a page on another origin cannot read", async (t) => {
     const proxy = await Proxy.before(t, ada)
     proxy.maxBytes = 100_000

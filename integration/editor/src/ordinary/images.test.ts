@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { eventually } from '../eventually'
+import { Proxy } from './proxy'
 import { readScreen } from './screen'
 import { startSite } from './site'
 import type { User } from './user'
@@ -159,16 +160,55 @@ await test("a board's images", async (t) => {
     await ada.says('saved')
   })
 
-  await t.test('stay in the browser without a provider', async () => {
-    ada.provider = 'none'
-    await ada.visit('local')
+  await t.test('go to the room without a provider', async () => {
+    ada.provider = bob.provider = 'none'
+    await meet('default')
     await ada.drop(106)
-    await eventually(async () => assert.deepEqual(await states('local'), ['complete-local']))
-    await ada.seesImages('106')
+    await saved(ada)
+    assert.deepEqual(await states('default'), ['complete'])
+    for (const user of [ada, bob]) await user.seesImages('106')
   })
+
+  await t.test("that the editor's local provider has kept still show in that browser", async () => {
+    await ada.page.evaluate(keepLocally, 'old', svg('').base64)
+    await site.createBoard('earlier')
+    await site.patch('earlier', {
+      'old/block': { _exists: true, tag: 'image', position: [300, 200], size: [200, 100], rank: 'a1' },
+      'old/asset': { _exists: true, identifier: 'old', uploadState: 'complete-local' },
+      'old/image': { _exists: true },
+    })
+    await meet('earlier')
+    await ada.seesImages('200')
+    await bob.seesImages(failed)
+  })
+
+  for (const provider of ['none', undefined] as const) {
+    await t.test(`stay in the browser if the server has files off, ${provider ? 'without a' : "with the module's"} provider`, async (t) => {
+      ada.provider = provider
+      for (const user of [ada, bob]) (await Proxy.before(t, user)).hasFilesOff = true
+      await meet(`off-${provider}`)
+      await ada.drop(107)
+      await saved(ada)
+      assert.deepEqual((await refusals(ada)).map(({ rule, problem }) => [rule, /stays in this browser/.test(problem!)]), [['filesOff', true]])
+      await bob.seesImages(failed)
+      await ada.seesImages('107')
+      await ada.reload()
+      await ada.seesImages('107')
+    })
+  }
 
   for (const user of [ada, bob]) assert.deepEqual(await user.page.evaluate(() => window.app.errors), [])
 })
+
+/** Runs in a page, and stores an SVG as the editor's local provider does. */
+async function keepLocally(id: string, base64: string) {
+  const request = indexedDB.open('wovencanvas-assets', 1)
+  request.onupgradeneeded = () => request.result.createObjectStore('blobs')
+  await new Promise((resolve) => (request.onsuccess = resolve))
+  const transaction = request.result.transaction('blobs', 'readwrite')
+  transaction.objectStore('blobs').put({ blob: new Blob([atob(base64)], { type: 'image/svg+xml' }) }, id)
+  await new Promise((resolve) => (transaction.oncomplete = resolve))
+}
 
 /** Runs in a page, and returns the keys in all of its databases. */
 async function storedKeys(): Promise<IDBValidKey[]> {

@@ -5,12 +5,16 @@ import { pipeline } from 'node:stream'
 import type { TestContext } from 'node:test'
 import type { User } from './user'
 
+const filesOff = { 'Weft-Reason': 'files_off', 'Access-Control-Allow-Origin': '*', 'Access-Control-Expose-Headers': 'Weft-Reason' }
+
 /** A reverse proxy at the end of a user's line, which sees the requests for files. */
 export class Proxy {
   /** The ids of the files that were asked for, in order. */
   readonly downloads: string[] = []
   /** A longer body gets the proxy's own 413, without CORS headers. */
   maxBytes = Infinity
+  /** Whether it answers for files as a Weft does that has them off. */
+  hasFilesOff = false
   private gate = Promise.resolve()
 
   /** Takes the user's new connections until the test ends. */
@@ -20,6 +24,7 @@ export class Proxy {
     const server = createServer((incoming, outgoing) => {
       const { method, url: path, headers } = incoming
       if (Number(headers['content-length']) > proxy.maxBytes) return void incoming.resume().on('end', () => outgoing.writeHead(413).end())
+      if (proxy.hasFilesOff && method !== 'OPTIONS') return void incoming.resume().on('end', () => outgoing.writeHead(404, filesOff).end('files are off'))
       if (method === 'GET') proxy.downloads.push(new URL(path!, 'http://127.0.0.1').searchParams.get('file')!)
       void Promise.resolve(method === 'OPTIONS' || proxy.gate).then(() => {
         const forwarded = request({ host: '127.0.0.1', port: nextPort(), method, path, headers }, (answer) => answer.pipe(outgoing.writeHead(answer.statusCode!, answer.headers)))

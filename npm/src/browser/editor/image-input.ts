@@ -40,7 +40,7 @@ export class ImageInput {
     readonly root: HTMLElement,
     readonly host: Host,
     /** Waits until the images so far are ready for their uploads, so that a closed tab loses few. */
-    readonly waitForScaling: () => Promise<unknown> | undefined,
+    readonly waitForPhotos: () => Promise<unknown> | undefined,
     readonly signal: AbortSignal,
   ) {
     const options = { signal, capture: true }
@@ -122,7 +122,7 @@ export class ImageInput {
     this.host.onChange()
     try {
       for (const file of files) {
-        const [isReadable] = await Promise.all([this.#validate(file), this.waitForScaling()])
+        const [isReadable] = await Promise.all([this.#validate(file), this.waitForPhotos()])
         if (this.signal.aborted) return
         if (isReadable && this.#dispatchDrop([file], position)) void this.#trackAdding(file)
       }

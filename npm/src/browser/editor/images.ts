@@ -1,32 +1,41 @@
 // Routes the editor's uploads through the room's queue, whichever asset provider the editor has. The editor's own queue is shared by all
 // rooms and users, and waits for a socket that the module has replaced.
-import type { FileError } from '../files/error.js'
+import { FileError } from '../files/error.js'
 import type { Files } from '../files/index.js'
-import { scaleDown } from '../files/photos.js'
+import { preparePhoto } from '../files/photos.js'
 import { isFileId } from '../files/remote.js'
 import type { UploadHooks } from '../files/uploads.js'
 import { entityOf } from '../patch.js'
 import type { Fields, Patch } from '../patch.js'
+import { waitAtMost } from '../timers.js'
 import { assetKeysOf, isAsset, setUploadState } from './assets.js'
 import { isBlock } from './fields.js'
 import { contentsOf } from './host.js'
 import type { Host } from './host.js'
 import { ImageLoader } from './loader.js'
-import type { AssetManager, Provider } from './manager.js'
+import { LocalImages } from './local-images.js'
+import type { AssetManager } from './manager.js'
 import { attach } from './provider.js'
 import { Spinners, isWaiting } from './spinners.js'
 
+/** In milliseconds. A storage that hangs must not keep the user from hearing of a refusal. */
+const maxKeepWait = 3000
+
 export class Images implements UploadHooks {
-  readonly provider: Provider
-  /** The scaling of the latest photo. Photos are scaled one after the other, since each takes much memory. */
-  scaling?: Promise<Blob>
+  readonly provider: UploadHooks['provider']
+  /** The latest photo, once it is ready for its upload. Photos are prepared one after the other, since each takes much memory. */
+  preparing?: Promise<Blob>
   readonly #maxPhotoSide?: number
   readonly #loader: ImageLoader
   readonly #spinners: Spinners
+  /** The editor's local provider, whose place the room's files have taken. */
+  readonly #local?: LocalImages
   /** Whether the files are the room's, and not those of the application's own provider. */
   readonly #usesRoomFiles: boolean
   /** How this page's uploads have ended, which the undo history does not know. */
   readonly #outcomes = new Map<string, 'complete' | 'failed'>()
+  /** The uploads whose images the editor has yet to put on the board. A quick upload ends before that. */
+  readonly #unplaced = new Set<string>()
   /** The stalled uploads of images, which end if the user deletes the image. */
   readonly #stalled = new Set<string>()
   /** The uploads of which the manager's listeners have been notified. */
@@ -38,9 +47,10 @@ export class Images implements UploadHooks {
     readonly host: Host,
     readonly files: Files,
   ) {
-    this.provider = manager.provider
-    const access = attach(this.provider, files)
-    this.#usesRoomFiles = !!access
+    const access = attach(manager.provider, files)
+    this.#local = manager.provider.storage === 'local' ? new LocalImages(manager.provider) : undefined
+    this.provider = this.#local ? { upload: (blob, id) => files.remote.send({ id, blob }) } : manager.provider
+    this.#usesRoomFiles = !!access || !!this.#local
     this.#maxPhotoSide = host.maxPhotoSide ?? access?.maxPhotoSide
     this.#loader = new ImageLoader(host, files)
     this.#spinners = new Spinners(host, files)
@@ -55,10 +65,13 @@ export class Images implements UploadHooks {
     const original = Object.getPrototypeOf(manager) as AssetManager
     manager.upload = (id, blob, metadata) => {
       this.#outcomes.delete(id)
-      return uploads.put(id, this.#scaled(blob), this.#usesRoomFiles ? undefined : { ...metadata })
+      if (this.#keysOf(id).length === 0) this.#unplaced.add(id)
+      return uploads.put(id, this.#prepared(blob), this.#usesRoomFiles ? undefined : { ...metadata })
     }
     manager.getDisplayUrl = (id, size) =>
-      uploads.find(id) ? downloads.url(id).catch(() => null) : original.getDisplayUrl.call(manager, id, size)
+      uploads.find(id) || (this.#local && isFileId(id))
+        ? downloads.url(id).catch(() => null)
+        : original.getDisplayUrl.call(manager, id, size)
     manager.hasPendingUpload = (id) => (!!uploads.find(id) && !this.#loader.isPending(id)) || original.hasPendingUpload.call(manager, id)
     manager.isUploading = (id) => !!uploads.find(id) || original.isUploading.call(manager, id)
     manager.cancelUpload = (id) => {
@@ -72,11 +85,21 @@ export class Images implements UploadHooks {
     }
   }
 
-  #scaled(blob: Blob): Blob | Promise<Blob> {
-    const maxSide = this.#maxPhotoSide
-    if (!maxSide) return blob
-    this.scaling = Promise.resolve(this.scaling).then(() => scaleDown(blob, maxSide))
-    return this.scaling
+  #prepared(blob: Blob): Promise<Blob> {
+    this.preparing = Promise.resolve(this.preparing).then(() => preparePhoto(blob, this.#maxPhotoSide))
+    return this.preparing
+  }
+
+  async localFile(id: string): Promise<Blob | undefined> {
+    return this.#local?.get(id)
+  }
+
+  /** If the server stores no files, the user's image stays in this browser. */
+  async onRefused(id: string, blob: Blob, refusal: FileError): Promise<FileError> {
+    const isImage = this.#unplaced.has(id) || this.#keysOf(id).length > 0
+    if (refusal.rule !== 'filesOff' || !isImage) return refusal
+    await waitAtMost(maxKeepWait, Promise.all([this.files.cache.put(id, blob), this.#local?.put(id, blob)]))
+    return new FileError(`the image stays in this browser, and nobody else sees it: ${refusal.message}`, refusal.rule)
   }
 
   #cancel(id: string): void {
@@ -158,6 +181,8 @@ export class Images implements UploadHooks {
     const { uploads } = this.files
     const isKnown = this.#loader.isPending(id) || this.files.downloads.has(id)
     const upload = uploads.find(id)
+    const isFirstImage = this.#unplaced.delete(id)
+    if (isFirstImage && this.#outcomes.has(id)) return { uploadState: this.#outcomes.get(id) }
     if (upload && !(upload.isCopy && isKnown)) return { uploadState: this.#stalled.has(id) ? 'failed' : 'pending' }
     if (!this.#usesRoomFiles) return this.#outcomes.has(id) ? { uploadState: this.#outcomes.get(id) } : undefined
     if (!isFileId(id)) return undefined
@@ -199,6 +224,7 @@ export class Images implements UploadHooks {
     const { identifier: id, uploadState } = data
     if (!isFileId(id) || (isWaiting(data) && this.files.uploads.find(id))) return uploadState
     if (this.#spinners.isOverdue(key, data) || (isWaiting(data) && this.#outcomes.has(id))) return 'failed'
+    if (uploadState === 'complete-local') return 'failed' // only one browser has it
     return uploadState === 'complete' ? this.#loader.stateOf(key, id) : uploadState
   }
 

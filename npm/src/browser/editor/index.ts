@@ -18,6 +18,7 @@ import type { Editor } from './manager.js'
 import { Orphans } from './orphans.js'
 import { ignorePalm } from './palm.js'
 import { updateQueries } from './queries.js'
+import { sanitize } from './sanitize.js'
 import { Selection } from './selection.js'
 import { Texts } from './texts.js'
 import { Titles } from './titles.js'
@@ -65,9 +66,8 @@ export class WovenEditor {
     ignorePalm(root, signal)
     this.#titles = new Titles(root, host, signal)
     this.#typing = new Typing(root, host, signal)
-    // An editor without a provider keeps its images in one browser, and is left alone.
-    if (manager && manager.provider.storage !== 'local') this.#images = new Images(manager, root, host, files)
-    this.#imageInput = new ImageInput(root, host, () => this.#images?.scaling, signal)
+    if (manager) this.#images = new Images(manager, root, host, files)
+    this.#imageInput = new ImageInput(root, host, () => this.#images?.preparing, signal)
     this.#hiddenFrames = render && new HiddenFrames(root, render, this.#guard, host, signal)
     // The editor writes a title in the frame after its blur, which a browser may report after the hiding.
     root.addEventListener('focusout', () => this.#hiddenFrames?.request(), { signal })
@@ -158,7 +158,8 @@ export class WovenEditor {
   }
 
   /** Returns a component of the document as the world must have it. */
-  show(key: string, data: Fields): Fields {
+  show(key: string, stored: Fields): Fields {
+    const data = sanitize(key, stored)
     this.#orphans.beforeShow(key, data)
     const text = textFieldOf(key)?.name
     if (!text) return this.#arrows.show(key, this.#images?.show(key, data) ?? data)

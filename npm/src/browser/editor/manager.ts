@@ -6,6 +6,8 @@ export interface Provider {
   upload: (blob: Blob, id: string, metadata?: object) => Promise<object>
   resolveUrl: (id: string) => Promise<string>
   storage?: string
+  /** Only the editor's local provider has this. It is private. */
+  getStore?: () => Promise<{ get: (id: string) => Promise<{ blob: Blob } | undefined> }>
   maxRetries?: number
   retryDelay?: number
 }

@@ -5,7 +5,7 @@ import type { BoardStorage } from '../files/stored.js'
 import { Downloads } from '../files/downloads.js'
 import { FileError } from '../files/error.js'
 import type { Files } from '../files/index.js'
-import { validatePhotoSide, scaleDown } from '../files/photos.js'
+import { validatePhotoSide, preparePhoto } from '../files/photos.js'
 import { RemoteFiles, isFileId } from '../files/remote.js'
 import { socketUrlOf, validateAccess } from '../connection.js'
 import type { Platform } from '../platform.js'
@@ -71,7 +71,7 @@ export function assetProviderFor(platform: Platform, access: FileAccess): AssetP
   const standalone = () => (own ??= openStandalone(platform, access, lifetime))
   const provider: AssetProvider = {
     async upload(blob, id) {
-      const file = access.maxPhotoSide ? scaleDown(blob, access.maxPhotoSide) : blob
+      const file = preparePhoto(blob, access.maxPhotoSide)
       await (attached ? attached.uploads.put(id, file) : standalone().remote.send({ id, blob: await file }))
       return {}
     },

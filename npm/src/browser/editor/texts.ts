@@ -48,7 +48,7 @@ export class Texts {
       const theirs = this.host.view(key)?.[field.name]
       this.#known.set(key, mine)
       if (entry._exists || known === undefined || typeof theirs !== 'string') continue
-      const { text, hasConflict, lost } = mergeText(known, mine, theirs, field)
+      const { text, hasConflict, lost } = mergeText(known, mine, field.clean(theirs), field)
       result[key] = { ...entry, [field.name]: text }
       if (hasConflict) this.host.onRefused(conflictOf(key, lost))
     }

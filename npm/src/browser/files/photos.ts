@@ -1,4 +1,5 @@
-// Scales a photo down before its upload. A canvas keeps the orientation, and no metadata, so the location goes too.
+// Prepares a photo for its upload. A canvas keeps the orientation, and no metadata.
+import { withoutLocation } from './location.js'
 
 /** A smaller file is not worth the loss of quality. */
 const minBytes = 200_000
@@ -75,7 +76,7 @@ async function redrawInPage(blob: Blob, format: Format, maxSide: number): Promis
 }
 
 /** Returns a photo whose longer side has at most `maxSide` pixels. Any other file stays as it is, as does a photo that the browser fails to draw. */
-export async function scaleDown(blob: Blob, maxSide: number): Promise<Blob> {
+async function scaleDown(blob: Blob, maxSide: number): Promise<Blob> {
   if (blob.size < minBytes) return blob
   try {
     const head = Array.from(new Uint8Array(await blob.slice(0, headBytes).arrayBuffer()), (byte) => String.fromCharCode(byte)).join('')
@@ -83,12 +84,17 @@ export async function scaleDown(blob: Blob, maxSide: number): Promise<Blob> {
     const isPng = head.startsWith('\x89PNG')
     if (!format || (isPng && (await isLongScreenshot(blob)))) return blob
     const scaled = await redrawOffscreen(blob, format, maxSide).catch(() => redrawInPage(blob, format, maxSide))
-    // A drawing may be smaller in its own format. A PNG or a transparent picture is rarely a camera's, so it has no location to drop.
+    // A drawing may be smaller in its own format.
     const isDrawing = isPng || scaled.type === 'image/png'
     return isDrawing && scaled.size >= blob.size ? blob : scaled
   } catch {
     return blob
   }
+}
+
+/** Returns a photo without its location, and scaled down to `maxSide` if that is given. It does not reject. */
+export async function preparePhoto(blob: Blob, maxSide?: number): Promise<Blob> {
+  return withoutLocation(maxSide ? await scaleDown(blob, maxSide) : blob)
 }
 
 export function validatePhotoSide(call: string, maxPhotoSide: unknown): void {

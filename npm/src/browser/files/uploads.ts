@@ -12,6 +12,10 @@ export interface UploadHooks {
   readonly provider: Partial<RetryPolicy> & { upload(blob: Blob, id: string, metadata?: object): Promise<unknown> }
   onQueued(id: string): void
   onStarted(id: string): void
+  /** Returns a file that only this browser has. It does not reject. */
+  localFile(id: string): Promise<Blob | undefined>
+  /** Runs before a refused file is dropped, and returns the refusal to report. It does not reject. */
+  onRefused(id: string, blob: Blob, refusal: FileError): Promise<FileError>
   /** Records in the document how an upload has ended, and returns the key of a component that shows the file. */
   onEnded(id: string, error?: FileError): string | undefined
 }
@@ -59,7 +63,7 @@ export class Uploads implements SenderOwner {
 
   async blobOf(id: string): Promise<Blob | undefined> {
     const upload = this.find(id)
-    if (!upload) return undefined
+    if (!upload) return this.hooks?.localFile(id)
     await this.#blobLoads.get(upload)
     await this.files.outbox.restore(upload).catch(() => {}) // the upload reports that
     return upload.blob
@@ -170,6 +174,7 @@ export class Uploads implements SenderOwner {
     if (blob && !refusal && !metadata) void cache.put(id, blob)
     // The edit that has added the image may be among the work that the same tab has left.
     if (upload.tab !== owner.pending.tab) await owner.persistence.adopt()
+    if (blob && refusal && this.hooks) refusal = await this.hooks.onRefused(id, blob, refusal)
     if (signal.aborted || this.#isFinished(upload)) return
     const key = this.hooks?.onEnded(id, refusal) ?? ''
     void owner.persistence.saveWork() // before the upload is deleted, or a crash would leave the image waiting for it
