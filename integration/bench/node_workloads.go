@@ -43,7 +43,7 @@ var workloads = []workload{
 	{
 		name: "rooms", title: "200 rooms × 10 clients × 5 patches/s",
 		args:        []string{"--workload", "document", "--rooms", "200", "--clients", "10", "--rate", "5"},
-		descriptors: 2_500,
+		descriptors: 3_000,
 		metrics:     []metric{deliveredShare, deliveryRate, serverCores, deliveryP50, deliveryP99},
 	},
 	{
@@ -54,7 +54,7 @@ var workloads = []workload{
 	{
 		name: "idle", title: "10 000 idle connections, 10 to a room",
 		args:        []string{"--workload", "idle", "--rooms", "1000", "--clients", "10"},
-		descriptors: 10_500,
+		descriptors: 12_500,
 		metrics:     []metric{perConnection},
 	},
 	{

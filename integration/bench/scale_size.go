@@ -16,7 +16,7 @@ const sizeSockets = 10_000
 
 // measureSize measures what the manual's sizing needs. It has one round, because memory hardly varies.
 func measureSize(r *rig) {
-	r.needOpenFiles(sizeSockets + 1000) // enough for either end of the sockets
+	r.needOpenFiles(sizeSockets + 2500) // enough for either end of the sockets
 	for _, b := range r.builds {
 		fmt.Printf("\nMemory and storage, %s:\n\n| what | takes | measured as |\n|---|--:|---|\n", b.name)
 		sizeMemory(r.trial, b.weft)

@@ -29,7 +29,7 @@ import (
 // half a second after a close, so the closes must be spread out.
 func TestDrainKeepsItsPace(t *testing.T) {
 	t.Run("alone", func(t *testing.T) {
-		drain(t, newNetwork(t), min(20_000, descriptors(t)-reserve), 2000, "WEFT_STORE=memory")
+		drain(t, newNetwork(t), min(20_000, descriptors(t)-reserve), 2000, "WEFT_STORE=memory", "WEFT_FILES=false") // transfers would take descriptors
 	})
 	t.Run("with another node", func(t *testing.T) {
 		network := newNetwork(t)

@@ -56,7 +56,7 @@ type OnThisMachine struct {
 // Authenticate implements [roomhttp.Access].
 func (m OnThisMachine) Authenticate(r *http.Request) (roomhttp.Caller, error) {
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
-	// By default, nginx adds no header, but speaks HTTP/1.0.
+	// By default, nginx adds no header, but most of its releases speak HTTP/1.0.
 	direct := net.ParseIP(host).IsLoopback() && r.ProtoAtLeast(1, 1)
 	for _, name := range forwarding {
 		direct = direct && r.Header.Values(name) == nil

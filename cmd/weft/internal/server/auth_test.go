@@ -96,7 +96,7 @@ func TestWebhookGetsNoCookiesFromAnotherOrigin(t *testing.T) {
 	}
 }
 
-// That is what nginx sends for a plain proxy_pass.
+// That is what most releases of nginx send for a plain proxy_pass.
 func TestAPIWithoutKeysRefusesHTTP10(t *testing.T) {
 	s := weft.Start(t, clitest.WithSecret)
 	for version, want := range map[string]int{"1.0": http.StatusForbidden, "1.1": http.StatusOK} {

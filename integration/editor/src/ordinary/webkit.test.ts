@@ -1,4 +1,4 @@
-// One short story in WebKit, the engine of Safari and of every browser on an iPad. TestOrdinaryUse runs this.
+// Short stories in WebKit, the engine of Safari and of every browser on an iPad. TestOrdinaryUse runs this.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -22,7 +22,7 @@ async function countStoredUploads(): Promise<number> {
   return (keys as string[]).filter((key) => key.includes('/uploads/')).length
 }
 
-await test('in WebKit, words and photos outlast an outage and a reload', async (t) => {
+void test('in WebKit, words and photos outlast an outage and a reload', async (t) => {
   const room = 'webkit'
   await createBoard(room, [{ type: 'note', id: 'note', text: 'Plan', x: 40, y: 40, width: 160 }])
   const line = await Line.to(nextNode)
@@ -73,7 +73,7 @@ await test('in WebKit, words and photos outlast an outage and a reload', async (
   assert.deepEqual(await tab.run(() => [window.app.errors, window.app.troubles, window.app.refusals, window.app.watched.exceptions].flat()), [])
 })
 
-await test('in WebKit, a long token of any text arrives whole, and the page reads the refusal', async (t) => {
+void test('in WebKit, a long token of any text arrives whole, and the page reads the refusal', async (t) => {
   const line = await Line.to(nextNode)
   t.after(() => line.close())
   const tab = await openWebKit(t, `http://127.0.0.1:${await startBackend(t)}/`)
