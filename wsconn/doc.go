@@ -10,7 +10,7 @@
 //
 // [Accept] does the same for a socket from any other library that can send a text message and
 // close. It parses the query, authorizes the client, joins the room, and buffers messages that
-// arrive in the meantime.
+// arrive in the meantime. Both take the token from a [Subprotocol] header or from the query.
 //
 // A refused client gets an HTTP status instead of an upgrade, because only that makes clients back
 // off. The reason appears in the Weft-Reason header and as the label of

@@ -182,10 +182,11 @@ func inVirtualTime(t *testing.T, i *issuer, f func(t *testing.T, j *Authorizer, 
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		j, err := New(t.Context(), Config{AllowNoExpiry: true, 
-			JWKSURL:   "https://user:hunter2@issuer.invalid/hunter2/keys?key=hunter2",
-			Transport: i,
-			Logger:    slog.New(slog.NewTextHandler(&log, nil)),
+		j, err := New(t.Context(), Config{
+			AllowNoExpiry: true,
+			JWKSURL:       "https://user:hunter2@issuer.invalid/hunter2/keys?key=hunter2",
+			Transport:     i,
+			Logger:        slog.New(slog.NewTextHandler(&log, nil)),
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -139,7 +139,6 @@ func useLongestToken(t *testing.T, addr string) {
 // dialAsModule opens and closes a socket whose token is in a subprotocol.
 func dialAsModule(t *testing.T, addr, offer string) error {
 	t.Helper()
-	//nolint:bodyclose // Dial takes care of it
 	socket, _, err := websocket.Dial(t.Context(), "ws://"+addr+"/?roomId=photos&clientId=module&weft=1", &websocket.DialOptions{Subprotocols: []string{"weft", offer}})
 	if err != nil {
 		return err
