@@ -57,7 +57,7 @@ func newClient(server, room, id, token string) *client {
 
 func (c *client) connect(ctx context.Context) (err error) {
 	offer := []string{"weft", "weft.base64url." + base64.RawURLEncoding.EncodeToString([]byte(c.token))}
-	c.socket, _, err = websocket.Dial(ctx, c.url, &websocket.DialOptions{Subprotocols: offer}) //nolint:bodyclose // Dial closes it
+	c.socket, _, err = websocket.Dial(ctx, c.url, &websocket.DialOptions{Subprotocols: offer})
 	if err == nil {
 		c.socket.SetReadLimit(-1)
 		c.join(ctx, c.timestamp)
