@@ -156,6 +156,20 @@ await property('of two additions at one place, each is in the result or handed b
   assert.deepEqual(story.merge(textWith(), textWith(b), textWith(a)).lines, lines, about)
 })
 
+await property('an addition that splits a sentence or a line also stays in one piece', (story) => {
+  const { random, script } = story
+  const separators = [script.space, script.space, script.period + script.space, '\n']
+  const withSeparators = (words: string[]) => words.map((word) => random.pick(separators)! + word)
+  const old = [story.word(), ...withSeparators(story.words(random.below(4))), script.period]
+  const place = 1 + random.below(old.length - 1)
+  const vocabulary = story.words(3)
+  const additions = [0, 1].map(() => withSeparators(Array.from({ length: 1 + random.below(4) }, () => random.pick(vocabulary)!)).join(''))
+  const [base, mine, theirs] = ['', ...additions].map((added) => old.toSpliced(place, 0, added).join('').split('\n'))
+  const { lines, lost, about } = story.merge(base, mine, theirs)
+  const [a, b] = additions.map((added) => added.replace(/^\P{L}+/u, ''))
+  assert.ok(lines.join('\n').includes(b) && [lines.join('\n'), lost].some((text) => text.includes(a)), about)
+})
+
 const valueForms = ['#:#', '#-#-#', '#.#', '#,#', '$#', '#%', '#/#', 'v#.#.#', 'a#@b#.org', '#km', '#x#', '#万#千', '(#)#', '#–#']
 valueForms.push('# #', '#\u202f#', '+# # # #', '(#) #-#', '# h #', '# - #', '#월 #일')
 

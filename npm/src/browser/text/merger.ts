@@ -4,10 +4,28 @@ import type { Alignment } from './align.js'
 import { arrange, joinContinuations } from './arrange.js'
 import { areEqual, atomsOf, plainTextOf } from './atoms.js'
 import type { Atom, Forms, Passage } from './atoms.js'
-import { joinSentences, linesOf, sentencesOf } from './passages.js'
-import { changesOf, isRewritten, withChanges } from './words.js'
+import { joinSentences, linesOf, sentencesAround, sentencesOf } from './passages.js'
+import { changeOf, changesOf, isRewritten, withChanges } from './words.js'
+import type { Change } from './words.js'
 
 type MergeBodies = (base: Atom[], mine: Atom[], theirs: Atom[]) => Atom[] | undefined
+
+/** If each side has only added whole words, and at the same place, this returns the two additions for each place that fits. */
+function additionsAtOnePlace(base: Atom[], mine: Atom[], theirs: Atom[]): [Change, Change][] {
+  const versions = [mine, theirs]
+  if (versions.some(({ length }) => length <= base.length)) return []
+  const differs = (index: number) => versions.some((version) => version.at(index)!.key !== base.at(index)!.key)
+  let last = 0
+  while (last < base.length && !differs(last)) last++
+  let first = base.length
+  while (first > 0 && !differs(first - 1 - base.length)) first--
+  const readings: [Change, Change][] = []
+  for (let at = first; at <= last; at++) {
+    const additionOf = (version: Atom[]) => changeOf(base, version, { from: at, to: at, start: at, end: at + version.length - base.length })
+    readings.push([additionOf(mine), additionOf(theirs)])
+  }
+  return readings.filter((additions) => additions.every(({ isWholeWords }) => isWholeWords))
+}
 
 /** One merge. Where the two sides conflict, `theirs` stays. */
 export class Merger {
@@ -18,7 +36,16 @@ export class Merger {
   constructor(readonly isUndo: boolean) {}
 
   mergeText(base: Atom[], mine: Atom[], theirs: Atom[]): Atom[] {
-    return atomsOf(this.#mergePassages(linesOf(base), linesOf(mine), linesOf(theirs), this.#mergeLine))
+    const merged = atomsOf(this.#mergePassages(linesOf(base), linesOf(mine), linesOf(theirs), this.#mergeLine))
+    // Additions that split a line or a sentence may come apart when those are merged one by one. They stay or lose as a whole.
+    const readings = additionsAtOnePlace(base, mine, theirs)
+    const isWhole = ({ atoms }: Change) => plainTextOf(merged).includes(plainTextOf(atoms).replace(/^[\s\p{P}]+|\s+$/gu, ''))
+    if (readings.length === 0 || (this.lost.length === 0 && readings.some((additions) => additions.every(isWhole)))) return merged
+    this.lost.length = 0
+    const both = readings.map(([a, b]) => withChanges(base, [a], [b])).find(Boolean)
+    const [{ from, atoms }] = readings[0]!
+    if (!both) this.lost.push(plainTextOf(sentencesAround(mine, from, from + atoms.length)).trim())
+    return both ?? theirs
   }
 
   readonly #mergeLine: MergeBodies = (base, mine, theirs) => {

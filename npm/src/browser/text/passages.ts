@@ -1,5 +1,5 @@
 // Divides a text into lines, and a line into sentences.
-import { isBlank, isTerminator, isUnspaced } from './atoms.js'
+import { atomsOf, isBlank, isTerminator, isUnspaced } from './atoms.js'
 import type { Atom, Passage } from './atoms.js'
 import { gapBetween } from './runs.js'
 import { isOrdinal } from './values.js'
@@ -39,6 +39,12 @@ export function sentencesOf(atoms: Atom[]): Passage[] {
     sentence[isLead ? 'lead' : 'body'].push(atom)
   }
   return sentences
+}
+
+/** Returns the sentences of a text that have a word or a mark of the atoms `from` up to `to`. */
+export function sentencesAround(text: Atom[], from: number, to: number): Atom[] {
+  const part = new Set(text.slice(from, to).filter((atom) => !isBlank(atom)))
+  return atomsOf(sentencesOf(text.slice(1)).filter(({ body }) => body.some((atom) => part.has(atom))))
 }
 
 export function joinSentences(sentences: Passage[]): Atom[] {

@@ -108,27 +108,28 @@ function enclosingWordOf(base: Atom[], at: number, inserted: Atom[]): Range | un
   return word
 }
 
-export function changesOf(base: Atom[], version: Atom[], isUndo = false): Change[] {
-  return afterMarks(hunksBetween(base, version), base, version).map(({ from, to, start, end }) => {
-    const atoms = version.slice(start, end)
-    const removed = base.slice(from, to)
-    const before = base[from - 1]
-    const after = base[to]
-    const span = { from, to }
-    if (areBound(before, removed[0]) || areBound(before, version[start])) {
-      do span.from--
-      while (areBound(base[span.from - 1], base[span.from]))
-    }
-    if (areBound(removed.at(-1), after) || areBound(version[end - 1], after)) {
-      do span.to++
-      while (areBound(base[span.to - 1], base[span.to]))
-    }
-    const enclosingWord = removed.length === 0 ? enclosingWordOf(base, from, atoms) : undefined
-    const value = [...base.slice(span.from, span.to), ...atoms].some(isNumber) ? valueAround(base, { from, to }) : span
-    const isAddition = removed.length === 0 && areWholeWords(before, atoms, after)
-    const undoesAddition = isUndo && atoms.length === 0 && areWholeWords(before, removed, after)
-    return { from, to, atoms, span, value, enclosingWord, isWholeWords: isAddition || undoesAddition }
-  })
+export const changesOf = (base: Atom[], version: Atom[], isUndo = false): Change[] =>
+  afterMarks(hunksBetween(base, version), base, version).map((hunk) => changeOf(base, version, hunk, isUndo))
+
+export function changeOf(base: Atom[], version: Atom[], { from, to, start, end }: Hunk, isUndo = false): Change {
+  const atoms = version.slice(start, end)
+  const removed = base.slice(from, to)
+  const before = base[from - 1]
+  const after = base[to]
+  const span = { from, to }
+  if (areBound(before, removed[0]) || areBound(before, version[start])) {
+    do span.from--
+    while (areBound(base[span.from - 1], base[span.from]))
+  }
+  if (areBound(removed.at(-1), after) || areBound(version[end - 1], after)) {
+    do span.to++
+    while (areBound(base[span.to - 1], base[span.to]))
+  }
+  const enclosingWord = removed.length === 0 ? enclosingWordOf(base, from, atoms) : undefined
+  const value = [...base.slice(span.from, span.to), ...atoms].some(isNumber) ? valueAround(base, { from, to }) : span
+  const isAddition = removed.length === 0 && areWholeWords(before, atoms, after)
+  const undoesAddition = isUndo && atoms.length === 0 && areWholeWords(before, removed, after)
+  return { from, to, atoms, span, value, enclosingWord, isWholeWords: isAddition || undoesAddition }
 }
 
 const overlap = (a: Range, b: Range) => a.from < b.to && b.from < a.to
