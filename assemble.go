@@ -18,7 +18,6 @@ import (
 	"github.com/weftsync/weft/cluster"
 	"github.com/weftsync/weft/internal/assembly"
 	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
@@ -43,21 +42,21 @@ func (c Config) assemble(ctx context.Context) (a assembly.Config, api roomhttp.C
 	if err := errors.Join(c.addCluster(&a), c.addStorage(&a)); err != nil {
 		return a, api, err
 	}
+	if c.NoLog {
+		a.Rooms.WAL = ""
+	}
 	s := c.settings(a)
 	if c.Tune != nil {
 		c.Tune(&s)
 	}
 	s.applyTo(&a)
-	if err := errors.Join(validate(a), c.addFiles(ctx, &a), c.addWebhooks(&a, s.Webhooks)); err != nil {
+	if err := errors.Join(validate(a), c.requireLog(a), c.addFiles(ctx, &a), c.addWebhooks(&a, s.Webhooks)); err != nil {
 		return a, api, err
 	}
 	if c.Rules != nil {
 		for _, text := range c.Rules.Warnings() {
 			a.Logger.Warn("a part of the rules has no effect", "text", text)
 		}
-	}
-	if _, inMemory := a.Storage.(*store.Memory); a.Storage != nil && !inMemory && a.Cluster.Redis == nil && a.Rooms.WAL == "" {
-		a.Logger.Info(spelling.Of(setting.NoWAL))
 	}
 	a.LeftBehind = c.leftBehind()
 	return a, s.API, nil
@@ -92,6 +91,7 @@ func (c Config) addCluster(a *assembly.Config) (err error) {
 		return fieldError("Redis", "cannot be used: %w", err)
 	}
 	a.Cluster.Join, a.Cluster.GossipListen = join, c.GossipListen
+	a.Cluster.RedisVolatile = c.RedisVolatile
 	if c.GossipKey != "" {
 		a.Cluster.GossipKeys = []string{c.GossipKey}
 	}
@@ -116,12 +116,13 @@ func (c Config) addStorage(a *assembly.Config) error {
 	}
 	a.Storage, a.DataDir = c.Storage, c.DataDir
 	if c.DataDir != "" {
-		a.Rooms.WAL = filepath.Join(c.DataDir, "wal")
+		a.Rooms.WAL = filepath.Join(c.DataDir, wal.BesideStorage)
 	}
 	switch s := c.Storage.(type) {
 	case *archive.Archive:
 		a.Storage, a.OpenArchive = nil, func(context.Context) (*archive.Archive, error) { return s, nil }
-		if _, inFolder := wal.StorageInfoOf(s).Segments.(*wal.Folder); inFolder {
+		own := wal.StorageInfoOf(s).Segments
+		if _, inFolder := own.(*wal.Folder); inFolder || own != nil && c.DataDir == "" {
 			a.Rooms.WAL = room.WALInStorage
 		}
 		a.Rooms.SaveInterval = a.Cluster.ArchiveInterval
@@ -135,11 +136,22 @@ func (c Config) addStorage(a *assembly.Config) error {
 	case *store.Memory:
 		a.Rooms.WAL = ""
 	default:
-		if a.Rooms.WAL != "" { // as with an archive, the log's folder may be lost with its machine
+		if a.Rooms.WAL != "" && !c.NoLog { // as with an archive, the log's folder may be lost with its machine
 			a.Rooms.SaveInterval = a.Cluster.ArchiveInterval
 		}
 	}
 	return nil
+}
+
+// requireLog refuses a single node whose storage has no place for the write-ahead log, unless the config names one.
+func (c Config) requireLog(a assembly.Config) error {
+	_, inMemory := c.Storage.(*store.Memory)
+	hasPlace := c.Storage == nil || c.DataDir != "" || a.Rooms.WAL != "" || wal.StorageInfoOf(c.Storage).Segments != nil
+	if hasPlace || c.NoLog || inMemory || a.Cluster.Redis != nil {
+		return nil
+	}
+	return fieldError("DataDir", "is not set, and this Storage cannot keep the write-ahead log: "+
+		"set it to a folder that outlasts the process, or set Config.NoLog, with which a crash loses the latest edits")
 }
 
 // settings returns what Tune may change.

@@ -34,9 +34,12 @@ type Config struct {
 	// cluster only in Redis.
 	Storage Storage
 	// DataDir is a folder that only this node uses, and that outlasts its process. Without a Storage it has the rooms, and
-	// the default is ./data. With one it has the write-ahead log and the undelivered webhooks, and there is no default:
-	// without a log, a crash loses the last seconds until pages resend them. A cluster has these in Redis.
+	// the default is ./data. With one it has the write-ahead log, the undelivered webhooks, and the revocations that the
+	// Storage cannot keep. There is no default then, and a single node needs DataDir or NoLog, unless its archive is in a
+	// folder or in Postgres, and keeps the log itself. A cluster has all these in Redis.
 	DataDir string
+	// NoLog runs a single node without a write-ahead log. A crash then loses the last seconds, until pages resend them.
+	NoLog bool
 	// Files, if set, lets pages store files, such as images. Its limits may be zero, and Open fills in the rest.
 	Files *files.Config
 	// FileBackend keeps the files if Storage is the application's own, and switches them on. It is a backend of package
@@ -58,6 +61,9 @@ type Config struct {
 	// Redis is a URL such as redis://user:password@host:6379/0; see [cluster.ParseRedisURL]. If it is set, the server is a
 	// node of a cluster.
 	Redis string
+	// RedisVolatile allows a new cluster without a Storage in a Redis that has neither an append-only file nor a replica. A
+	// power cut then loses the rooms.
+	RedisVolatile bool
 	// Join lists the gossip addresses of other nodes, as host:port. A DNS name stands for all its addresses. The node's own
 	// address and empty entries do no harm.
 	Join []string

@@ -2,7 +2,7 @@
 //
 // [Open] takes a function that authorizes pages and a place for the rooms, and returns a [Server]:
 //
-//	server, err := weft.Open(ctx, weft.Config{Authorize: authorize, Storage: boards{db}})
+//	server, err := weft.Open(ctx, weft.Config{Authorize: authorize, Storage: boards{db}, DataDir: "/var/lib/app"})
 //	if err != nil {
 //		return err
 //	}

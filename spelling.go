@@ -29,6 +29,7 @@ var terms = map[setting.Term]string{
 	setting.PeerListen:       "Settings.Cluster.PeerListen",
 	setting.RedisPrefix:      "Settings.Cluster.Prefix",
 	setting.RedisURL:         "Config.Redis",
+	setting.RedisVolatile:    "Config.RedisVolatile",
 	setting.TrustedProxies:   "Settings.Sockets.TrustedProxies",
 	setting.WAL:              "Config.DataDir",
 
@@ -38,7 +39,7 @@ var terms = map[setting.Term]string{
 	setting.StartServerWithArchive: "set Config.Storage to an archive",
 	setting.StartServerWithFiles:   "set Config.Files",
 	setting.GossipFieldsHint:       "",
-	setting.NoWAL:                  "this node has no write-ahead log, so a crash loses the edits since the last save until pages resend them: set weft.Config.DataDir",
+	setting.WALOff:                 "Config.NoLog",
 	setting.StartTimeoutExceeded:   "weft.Open has waited for a minute",
 }
 

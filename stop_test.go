@@ -51,6 +51,7 @@ func embed(t *testing.T, c weft.Config, middleware func(http.ResponseWriter) htt
 	c.Authorize = func(context.Context, weft.Request) (weft.Grant, error) {
 		return weft.Grant{Permission: weft.ReadWrite}, nil
 	}
+	c.NoLog = c.DataDir == ""
 	server, err := weft.Open(t.Context(), c)
 	must(t, err)
 	e := &embedded{Server: server, listener: pipeListener{make(chan net.Conn), make(chan struct{})}}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,7 +25,9 @@ import (
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/archivetest"
+	"github.com/weftsync/weft/store/archive/postgres"
 	"github.com/weftsync/weft/store/storetest"
 	"github.com/weftsync/weft/wefttest"
 )
@@ -84,6 +87,9 @@ func open(t *testing.T, c weft.Config) *weft.Server {
 				tune(s)
 			}
 		}
+	}
+	if _, isArchive := c.Storage.(*archive.Archive); c.Storage != nil && !isArchive {
+		c.NoLog = c.DataDir == ""
 	}
 	server, err := weft.Open(t.Context(), c)
 	must(t, err)
@@ -558,4 +564,40 @@ func TestSnapshotIsAValueAndAScanTarget(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestRevocationsOutlastARestartWithAnAppStorage(t *testing.T) {
+	config := weft.Config{Storage: new(table), DataDir: t.TempDir(), Authorize: func(_ context.Context, r weft.Request) (weft.Grant, error) {
+		return weft.Grant{Permission: weft.ReadWrite, Subject: r.Token}, nil
+	}}
+	first := wefttest.Start(t, config)
+	request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://127.0.0.1/v1/revocations", strings.NewReader(`{"subject":"bob","ttl":"24h"}`))
+	request.RemoteAddr = "127.0.0.1:1"
+	request.Header.Set("Content-Type", "application/json")
+	first.Admin().ServeHTTP(httptest.NewRecorder(), request)
+	must(t, first.Close(t.Context()))
+	second := wefttest.Start(t, config)
+	second.Join("board", "ada")
+	if _, err := second.TryJoin("board", "bob"); err == nil {
+		t.Error("the revoked user has joined")
+	}
+}
+
+func TestPostgresArchiveKeepsTheLog(t *testing.T) {
+	db := storeserver.Postgres(t)
+	location, err := postgres.Parse(db.URL("postgres"))
+	must(t, err)
+	backend, err := postgres.Create(t.Context(), location)
+	must(t, err)
+	t.Cleanup(backend.Close)
+	_, err = archive.Init(t.Context(), archive.Config{Backend: backend})
+	must(t, err)
+	if db.Exec(t.Context(), "SELECT FROM weft_wal") == nil {
+		t.Error("the archive was created with a log")
+	}
+	kept, err := archive.Open(t.Context(), archive.Config{Backend: backend})
+	must(t, err)
+	server := open(t, weft.Config{Storage: kept})
+	must(t, db.Exec(t.Context(), "SELECT FROM weft_wal"))
+	must(t, server.Close(t.Context()))
 }

@@ -123,16 +123,17 @@ func TestInvalidConfigFailsInOpen(t *testing.T) {
 		config weft.Config
 	}{
 		{"Authorize", weft.Config{}},
-		{"AllowedOrigins", weft.Config{Storage: new(table), AllowedOrigins: []string{"app.example.com"}}},
+		{"AllowedOrigins", weft.Config{Storage: new(table), NoLog: true, AllowedOrigins: []string{"app.example.com"}}},
 		{"Storage", weft.Config{Storage: (*table)(nil)}},
 		{"Storage", weft.Config{Storage: new(archive.Single)}},
+		{"DataDir", weft.Config{Storage: new(table)}},
 		{"DataDir", weft.Config{DataDir: file}},
 		{"DataDir", weft.Config{DataDir: file, Storage: new(table)}},
 		{"DataDir", weft.Config{DataDir: t.TempDir(), Redis: redis}},
-		{"Files", weft.Config{Storage: new(table), Files: &files.Config{}}},
+		{"Files", weft.Config{Storage: new(table), NoLog: true, Files: &files.Config{}}},
 		{"Files", weft.Config{Redis: redis, Files: &files.Config{}}},
 		{"FileBackend", weft.Config{Storage: new(store.Memory), FileBackend: new(archivetest.Memory)}},
-		{"Webhooks[0]", weft.Config{Storage: new(table), Webhooks: []webhook.Endpoint{{URL: "http://127.0.0.1:1", Secret: hookSecret}}}},
+		{"Webhooks[0]", weft.Config{Storage: new(table), NoLog: true, Webhooks: []webhook.Endpoint{{URL: "http://127.0.0.1:1", Secret: hookSecret}}}},
 		{"Redis", weft.Config{Redis: "localhost"}},
 		{"Join", weft.Config{Join: []string{"127.0.0.1:1"}}},
 		{"Join", weft.Config{Redis: redis, Join: []string{"127.0.0.1:port"}}},
@@ -288,7 +289,7 @@ func TestCloseCountsTheUnsavedRoomsAndSaysWhy(t *testing.T) {
 	errFull := errors.New("the table is full")
 	var saveDeadline atomic.Pointer[time.Time]
 	server, err := weft.Open(t.Context(), weft.Config{
-		Authorize: authorize, Logger: slog.New(slog.DiscardHandler),
+		Authorize: authorize, Logger: slog.New(slog.DiscardHandler), NoLog: true,
 		Storage: savingFunc(func(ctx context.Context) error {
 			if deadline, ok := ctx.Deadline(); ok {
 				saveDeadline.Store(&deadline)

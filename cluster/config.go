@@ -36,6 +36,9 @@ type Config struct {
 	Redis *redis.UniversalOptions
 	// Prefix is prepended to all Redis keys. Default "weft:".
 	Prefix string
+	// RedisVolatile lets the node create a cluster without a Storage in a Redis that has neither an append-only file nor a
+	// replica. A power cut then loses the rooms. A node of an existing cluster does not need it.
+	RedisVolatile bool
 	// MaxRedisConnections limits the connections that the node keeps to each Redis server. It is at
 	// least 9, one of which serves only the lease. Default 14, or 9 if Redis reports a maxclients of
 	// 100 or less.

@@ -87,7 +87,7 @@ func TestEditSentDuringCloseIsApplied(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, id := range rooms {
-		if info, err := b.Info(t.Context(), id); err != nil || info.Timestamp != 1 || info.Sessions != 0 {
+		if info, err := b.Info(t.Context(), id); err != nil || info.Keys != 1 || info.Sessions != 0 {
 			t.Errorf("%s is %+v, %v", id, info, err)
 		}
 	}

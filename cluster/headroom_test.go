@@ -56,7 +56,7 @@ func TestFullRedisRejectsOnlyAppends(t *testing.T) {
 		n, err := db.XLen(t.Context(), log).Result()
 		return err == nil && n == 0
 	})
-	if n, err := db.HGet(t.Context(), k.Partition(replog.PartitionOf(name), "r:"+name), "timestamp").Int(); err != nil || n != 1 {
+	if n, err := db.HGet(t.Context(), k.Partition(replog.PartitionOf(name), "r:"+name), "timestamp").Int(); err != nil || n != w.ackOf("before") {
 		t.Errorf("the room is not saved: %d %v", n, err)
 	}
 

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/search"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room/roomhttp"
@@ -18,6 +20,12 @@ import (
 func TestAPIWorksOnAnyNode(t *testing.T) {
 	t.Parallel()
 	redis := clustertest.StartRealRedis(t)
+	db := clustertest.Dial(t, redis)
+	for n := range replog.Partitions { // as release 0.9 has created them, so that new rooms count from 1
+		if err := db.HSet(t.Context(), schema.Keys{Prefix: schema.DefaultPrefix}.Base(n), "edges", "").Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
 	var nodes []string
 	var hosts []*Node
 	for _, name := range []string{"a", "b"} {

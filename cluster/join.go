@@ -130,6 +130,9 @@ func connect(ctx context.Context, c *Config, w *joinRetrier) (redisx.Clients, er
 // prepareRedis brings Redis to the current layout, and makes sure that this node belongs there.
 func (n *Node) prepareRedis(ctx context.Context, progress func(error)) (err error) {
 	c := &n.config
+	if err := n.checkDurability(ctx); err != nil {
+		return redishealth.ExplainAt(ctx, c.Redis, err)
+	}
 	if c.escaped, err = migrate.Escape(ctx, n.clients.Storing, c.Prefix); err != nil {
 		return redishealth.ExplainAt(ctx, c.Redis, err)
 	}
@@ -144,6 +147,19 @@ func (n *Node) prepareRedis(ctx context.Context, progress func(error)) (err erro
 		err = redishealth.Identify(ctx, n.clients.Control, c.Prefix, c.ClusterID, c.spelling())
 	}
 	return redishealth.ExplainAt(ctx, c.Redis, err)
+}
+
+// checkDurability refuses to create a cluster whose rooms a power cut would lose. It writes nothing.
+func (n *Node) checkDurability(ctx context.Context) error {
+	c := &n.config
+	if c.archive != nil || c.RedisVolatile {
+		return nil
+	}
+	isNew, err := migrate.IsEmpty(ctx, n.clients.Storing, c.Prefix)
+	if err != nil || !isNew {
+		return err
+	}
+	return redishealth.RefuseVolatile(ctx, n.clients.Control, c.spelling())
 }
 
 // localError is a local error, such as a port in use, that retrying will not fix.

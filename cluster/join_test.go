@@ -221,7 +221,7 @@ func TestJoinWaitsForRedisToStart(t *testing.T) {
 				t.Error(err)
 			}
 			credentials.Set("", "new")
-			t.Cleanup(redistest.Start(t, addr, t.TempDir(), "--requirepass", "new").Kill)
+			t.Cleanup(redistest.Start(t, addr, t.TempDir(), "--appendonly", "yes", "--requirepass", "new").Kill)
 		}
 	}
 	node, err := Join(t.Context(), config)

@@ -36,7 +36,7 @@ func TestTakeoverWithDifferentLimits(t *testing.T) {
 	for n := range 10 {
 		w.session.Receive(fmt.Appendf(nil, `{"type":"patch","messageId":"m%d","documentPatches":[{"k%d":{"_exists":true,"x":%q}}]}`, n, n, long))
 	}
-	w.awaitFrame(`"messageId":"m9"`)
+	last := w.ackOf("m9")
 
 	strict := join("strict", room.Limits{MaxDocumentBytes: 5000}, generous.current.Load().gossip.Address().String())
 	t.Cleanup(func() {
@@ -53,7 +53,7 @@ func TestTakeoverWithDifferentLimits(t *testing.T) {
 
 	w = connectAs(t, strict, "r", "bob", room.ReadWrite)
 	w.session.Receive([]byte(`{"type":"reconnect","lastTimestamp":0,"protocolVersion":2}`))
-	w.awaitFrame(`"synced","timestamp":10}`)
+	w.awaitFrame(fmt.Sprintf(`"synced","timestamp":%d}`, last))
 	for n := range 10 {
 		w.awaitFrame(fmt.Sprintf(`"k%d":`, n))
 	}

@@ -61,6 +61,7 @@ func TestLostTimestampsAreNotReused(t *testing.T) {
 			first := startNode(t, r.Addr, nil)
 			visit(t, first, roomInSamePartition("r"), "neighbour").drawn("n") // so that the partition is older than the loss
 			var moment int64
+			var lastKept int
 			if kept == 0 {
 				moment = r.Moment()
 			}
@@ -68,7 +69,7 @@ func TestLostTimestampsAreNotReused(t *testing.T) {
 			for i := 1; i <= 5; i++ {
 				w.drawn(fmt.Sprint("old", i))
 				if i == kept {
-					moment = r.Moment()
+					moment, lastKept = r.Moment(), w.ackOf(fmt.Sprint("old", i))
 				}
 			}
 			crash(first)
@@ -79,8 +80,8 @@ func TestLostTimestampsAreNotReused(t *testing.T) {
 			for i := 1; i <= 4; i++ {
 				newcomer.drawn(fmt.Sprint("new", i))
 			}
-			back := reconnectAt(t, second, "r", 5)
-			if want := fmt.Sprintf(`{"type":"resync","since":%d}`, kept); !back.has(want) {
+			back := reconnectAt(t, second, "r", w.ackOf("old5"))
+			if want := fmt.Sprintf(`{"type":"resync","since":%d}`, lastKept); !back.has(want) {
 				t.Errorf("a client that saw lost edits got no resync: %q", back.frames)
 			}
 			for i := 1; i <= 4; i++ {
@@ -88,7 +89,7 @@ func TestLostTimestampsAreNotReused(t *testing.T) {
 					t.Errorf("did not receive %s: %q", key, back.frames)
 				}
 			}
-			same := reconnectAt(t, second, "r", kept)
+			same := reconnectAt(t, second, "r", lastKept)
 			if same.has(`"resync"`) {
 				t.Errorf("a client that saw no lost edits got a resync: %q", same.frames)
 			}
@@ -106,12 +107,12 @@ func TestTimestampsContinueWhenOnlyOwnerDies(t *testing.T) {
 	w.drawn("k2")
 	crash(first)
 	second := startNode(t, addr, func(c *Config) { c.NodeName = "b" })
-	back := reconnectAt(t, second, "r", 2)
+	back := reconnectAt(t, second, "r", w.ackOf("k2"))
 	if back.has(`"resync"`) || back.has(`"documentPatches"`) {
 		t.Errorf("%q", back.frames)
 	}
 	back.draw("k3")
-	back.awaitFrame(`"ack","messageId":"k3","timestamp":3}`)
+	back.awaitFrame(fmt.Sprintf(`"ack","messageId":"k3","timestamp":%d}`, w.ackOf("k2")+1))
 }
 
 // idleAuthor makes two edits, then goes idle. It returns the moment between the edits.

@@ -150,7 +150,7 @@ func TestRestoreRetriesFailedSaves(t *testing.T) {
 	r.RollBack(moment)
 	poll.Until(t, "all rooms to be saved", func() bool {
 		saved, _ := r.HGet(t.Context(), schema.Keys{Prefix: "weft:"}.Partition(replog.PartitionOf("room"), "r:room"), "timestamp").Int()
-		return saved == 2
+		return saved == w.ackOf("k2")
 	})
 	if f.left.Load() >= 0 {
 		t.Error("no attempt failed")

@@ -45,7 +45,7 @@ func TestReachOverIPv6(t *testing.T) {
 
 func TestExamine(t *testing.T) {
 	t.Parallel()
-	options := &redis.UniversalOptions{Addrs: []string{clustertest.StartRealRedis(t)}}
+	options := &redis.UniversalOptions{Addrs: []string{clustertest.StartRealRedis(t, "--appendonly", "no")}}
 	list, err := Examine(t.Context(), options)
 	if err != nil || len(list) != 1 {
 		t.Fatal(list, err)

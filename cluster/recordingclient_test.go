@@ -99,3 +99,9 @@ func visit(t *testing.T, n *Node, roomID, client string) *recordingClient {
 	w.awaitFrame(`"type":"synced"`)
 	return w
 }
+
+// ackOf returns the timestamp of an edit that [recordingClient.draw] has sent.
+func (w *recordingClient) ackOf(key string) int {
+	w.t.Helper()
+	return w.timestampOf(fmt.Sprintf(`"ack","messageId":%q`, key))
+}

@@ -46,7 +46,7 @@ func TestOwnerDiesDuringRestore(t *testing.T) {
 	if visit(t, b, name, "new").has(`"lost"`) {
 		return // the crash also ends the callback, so in rare cases the save gets through and nothing is lost
 	}
-	if !back.has(`{"type":"resync","since":1}`) {
+	if !back.has(fmt.Sprintf(`{"type":"resync","since":%d}`, author.ackOf("kept"))) {
 		t.Errorf("a client that has the lost edit was not asked for it: %q", back.frames)
 	}
 	other.awaitResyncRequest()
@@ -92,7 +92,7 @@ func TestRedisLosesRestore(t *testing.T) {
 	crash(b)
 	r.RollBack(moment)
 
-	if back := reconnectAt(t, startNode(t, r.Addr, nil), name, last); !back.has(`{"type":"resync","since":1}`) {
+	if back := reconnectAt(t, startNode(t, r.Addr, nil), name, last); !back.has(fmt.Sprintf(`{"type":"resync","since":%d}`, author.ackOf("kept"))) {
 		t.Errorf("a client that has the lost edit was not asked for it: %q", back.frames)
 	}
 }

@@ -118,19 +118,21 @@ func TestClusterWebhooks(t *testing.T) {
 	}
 	a, b := node("a"), node("b")
 	const rooms = 12 // some are b's
+	var last [rooms]int64
 	for n := range rooms {
 		id := fmt.Sprint("room", n)
 		ada, ben, cleo := visit(t, a, id, "ada"), visit(t, b, id, "ben"), visit(t, b, id, "cleo")
 		ada.drawn("k1")
 		ben.drawn("k2")
+		last[n] = int64(ben.ackOf("k2"))
 		cleo.session.Leave()
 	}
 	for n := range rooms {
-		app.expectEvents(t, fmt.Sprint("room", n), 2, "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed")
+		app.expectEvents(t, fmt.Sprint("room", n), last[n], "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed")
 	}
 	crash(b)
 	for n := range rooms {
-		app.expectEvents(t, fmt.Sprint("room", n), 2, "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed", "session.left ben node_died")
+		app.expectEvents(t, fmt.Sprint("room", n), last[n], "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed", "session.left ben node_died")
 	}
 	c := node("c")
 	list, err := c.Sessions(t.Context(), "room0")
@@ -143,7 +145,7 @@ func TestClusterWebhooks(t *testing.T) {
 	if _, err := c.Write(t.Context(), "room0", room.Write{Patches: []byte(`[{}]`)}); err != nil {
 		t.Error(err)
 	}
-	app.expectEvents(t, "room0", 3, "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed", "session.left ben node_died", "session.left ada kicked", "room.vacated")
+	app.expectEvents(t, "room0", last[0]+1, "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed", "session.left ben node_died", "session.left ada kicked", "room.vacated")
 	if len(a.WebhookQueues()) != replog.Partitions {
 		t.Error("not all partitions have a queue")
 	}
@@ -162,7 +164,7 @@ func TestWebhooksOutliveTheOwner(t *testing.T) {
 	a := node("a")
 	w := visit(t, a, "r", "ada")
 	w.drawn("one")
-	app.expectEvents(t, "r", 1, "room.created", "room.occupied", "session.joined ada")
+	app.expectEvents(t, "r", int64(w.ackOf("one")), "room.created", "room.occupied", "session.joined ada")
 	w.drawn("two")
 	poll.Until(t, "a checkpoint", func() bool {
 		n, err := a.current.Load().Control.XLen(t.Context(), a.current.Load().Keys.Log(replog.PartitionOf("r"))).Result()
@@ -170,7 +172,7 @@ func TestWebhooksOutliveTheOwner(t *testing.T) {
 	})
 	crash(a)
 	node("b")
-	app.expectEvents(t, "r", 2, "room.created", "room.occupied", "session.joined ada", "session.left ada node_died", "room.vacated")
+	app.expectEvents(t, "r", int64(w.ackOf("two")), "room.created", "room.occupied", "session.joined ada", "session.left ada node_died", "room.vacated")
 	app.mu.Lock()
 	defer app.mu.Unlock()
 	if got := app.authors["r"]; got != "[{ada}] false" {

@@ -78,9 +78,10 @@ func TestBetterMalformedMessageClosesOnlyItsSocket(t *testing.T) {
 				t.Errorf("the neighbour got %v", texts(frames))
 			}
 			// No part of the frame was applied, not even the part before the error.
-			if ts := neighbour.mustPatch(t, "after", `[{"n/A":{"_exists":true}}]`); ts != 1 {
-				t.Errorf("the neighbour's patch is number %v of the room", ts)
+			if _, ts := neighbour.mustSync(t, 0); ts != 0 {
+				t.Errorf("the room has the timestamp %v", ts)
 			}
+			neighbour.mustPatch(t, "after", `[{"n/A":{"_exists":true}}]`)
 			diff, _ := neighbour.mustSync(t, 0)
 			if len(diff) != 1 {
 				t.Errorf("the room holds %s", compact(diff))

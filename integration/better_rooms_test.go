@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 )
 
@@ -18,9 +19,10 @@ func TestBetterConcurrentFirstJoinsShareOneRoom(t *testing.T) {
 	t.Parallel()
 	const rooms = 60
 	s := startNodes(t, newData(t))
+	var first [rooms]float64
 	for i := range rooms {
 		c := join(t, s, fmt.Sprintf("room-%d", i), "c")
-		c.mustPatch(t, "m", `[{"old/A":{"_exists":true}}]`)
+		first[i] = c.mustPatch(t, "m", `[{"old/A":{"_exists":true}}]`)
 		c.drop()
 	}
 	s.stop(t) // so that the rooms have to be loaded
@@ -43,8 +45,8 @@ func TestBetterConcurrentFirstJoinsShareOneRoom(t *testing.T) {
 		pair[0].awaitCount(t, 2)
 		pair[1].awaitCount(t, 2)
 		pair[1].mustSync(t, 0) // before a sync, changes are held back for a second
-		if ts := pair[0].mustPatch(t, "m", `[{"new/A":{"_exists":true}}]`); ts != 2 {
-			t.Errorf("room %d: the patch has timestamp %v, want 2", i, ts)
+		if ts := pair[0].mustPatch(t, "m", `[{"new/A":{"_exists":true}}]`); ts != first[i]+1 {
+			t.Errorf("room %d: the patch has timestamp %v, want %v", i, ts, first[i]+1)
 		}
 		pair[1].mustSee(t, "patch")
 		if diff, _ := pair[1].mustSync(t, 0); len(diff) != 2 {
@@ -177,7 +179,7 @@ func TestBetterFailedSaveIsShownAndRepaired(t *testing.T) {
 	if err := os.WriteFile(dir, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c.mustPatch(t, "during", `[{"a/A":{"n":2}}]`)
+	c.send(canvas.Patch("during", `[{"a/A":{"n":2}}]`)) // it is acknowledged at once only if the log has not noticed yet
 	poll.Until(t, "/readyz to show the failure", func() bool {
 		code, text, err := get(s.admin + "/readyz")
 		return err == nil && code == 503 && strings.Contains(text, "not saved") && strings.Contains(text, `"r"`)
@@ -191,8 +193,7 @@ func TestBetterFailedSaveIsShownAndRepaired(t *testing.T) {
 	if n := s.metric(t, "weft_rooms_unsaved"); n != 1 {
 		t.Errorf("weft_rooms_unsaved is %v while one room is", n)
 	}
-	// Meanwhile the room works.
-	c.mustPatch(t, "still", `[{"a/A":{"n":3}}]`)
+	c.send(canvas.Patch("waiting", `[{"a/A":{"n":3}}]`))
 
 	if err := os.Remove(dir); err != nil {
 		t.Fatal(err)
@@ -201,6 +202,7 @@ func TestBetterFailedSaveIsShownAndRepaired(t *testing.T) {
 		t.Fatal(err)
 	}
 	poll.Until(t, "the save to be retried", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":3`)) })
+	c.mustSeeWhere(t, "the ack that has waited", func(f frame) bool { return f.value["messageId"] == "waiting" })
 	awaitReady(t, s)
 	if n := s.metric(t, "weft_rooms_unsaved"); n != 0 {
 		t.Errorf("weft_rooms_unsaved is %v although all is saved", n)

@@ -1,8 +1,13 @@
 package integration
 
 import (
+	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,7 +46,7 @@ func TestDifferential(t *testing.T) {
 	sequences := make([][]step, len(seeds))
 	failed := make([]bool, len(seeds))
 	for i, seed := range seeds {
-		plays[i] = newPlay(fmt.Sprintf("seed-%d", seed), d.servers[0], d.servers[1])
+		plays[i] = d.newPlay(fmt.Sprintf("seed-%d", seed))
 		sequences[i] = generate(seed, *stepsFlag)
 	}
 	t.Cleanup(func() {
@@ -93,6 +98,20 @@ func TestDifferential(t *testing.T) {
 	d.stop(seeds)
 }
 
+// In memory, Weft counts a new room's timestamps from 1, so an empty room can be compared too.
+func TestDifferentialInEmptyRooms(t *testing.T) {
+	published := &nodes{all: []*server{startPublished(t, t.TempDir())}}
+	weft := &nodes{all: []*server{launchWeftIn(t, "--store", "memory")}}
+	awaitReady(t, weft.all[0])
+	inParallel(*sequencesFlag/4, func(i int) {
+		p := newPlay(fmt.Sprint("seed-", i+1), published, weft)
+		defer p.drop()
+		if diff := p.run(generate(uint64(i+1), *stepsFlag), 0, *stepsFlag/3); diff != nil {
+			t.Errorf("sequence of seed %d, %v", i+1, diff)
+		}
+	})
+}
+
 // serverPair is a pair of servers, each with its own data.
 type serverPair struct {
 	t       *testing.T
@@ -114,6 +133,42 @@ func (d *serverPair) start() {
 	default:
 		d.t.Fatalf("-subject is weft or published, not %q", *subjectFlag)
 	}
+}
+
+// newPlay begins a play in a room that has had one empty change. Weft takes its timestamp from the clock, and the
+// published server gets a file with the same one.
+func (d *serverPair) newPlay(room string) *play {
+	p := newPlay(room, d.servers[0], d.servers[1])
+	if *subjectFlag != "weft" {
+		return p
+	}
+	var first struct{ Timestamp float64 }
+	address := d.servers[1].all[0].admin + "/v1/rooms/" + room
+	err := errors.Join(call(d.t, http.MethodPut, address, "", new(any)), call(d.t, http.MethodPatch, address+"/document", `{"documentPatches":[{}]}`, &first))
+	file := fmt.Appendf(nil, `{"timestamp":%.0f,"state":{},"timestamps":{}}`, first.Timestamp)
+	if err := errors.Join(err, os.WriteFile(filepath.Join(d.data[0], room+".json"), file, 0o600)); err != nil {
+		d.t.Fatal(err)
+	}
+	p.first, p.ts = first.Timestamp, first.Timestamp
+	return p
+}
+
+// call makes a request to the HTTP API, and decodes its answer.
+func call(t *testing.T, method, url, body string, answer any) error {
+	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	r.Header.Set("Content-Type", "application/json")
+	response, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode >= http.StatusMultipleChoices {
+		return fmt.Errorf("%s %s: %s", method, url, response.Status)
+	}
+	return json.NewDecoder(response.Body).Decode(answer)
 }
 
 // stop stops both servers and compares their saved state. Saving a room that was never written is
@@ -153,6 +208,10 @@ func (d *serverPair) saved(i int, room string) any {
 	if err != nil {
 		d.t.Fatalf("the file of room %s is unreadable: %v\n%s", room, err, text)
 	}
+	delete(v.(map[string]any), "forgotten") // the timestamps before the first one
+	if record, _ := v.(map[string]any)["record"].(map[string]any); len(record) == 1 && record["created"] == true { // by newPlay
+		delete(v.(map[string]any), "record")
+	}
 	return v
 }
 
@@ -167,7 +226,7 @@ func (d *serverPair) shrink(steps []step, found *difference, from int) (report s
 	d.shrinkOnce.Do(func() {
 		kept := append([]step(nil), steps[:found.at+1]...)
 		fails := func(steps []step) *difference {
-			p := newPlay(fmt.Sprintf("shrink-%d", d.rooms.Add(1)), d.servers[0], d.servers[1])
+			p := d.newPlay(fmt.Sprintf("shrink-%d", d.rooms.Add(1)))
 			defer p.drop()
 			return p.run(steps, 0, len(steps))
 		}

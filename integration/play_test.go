@@ -32,6 +32,7 @@ type play struct {
 	presence  map[string]bool // which clients may have presence
 	announced [slots]bool     // which sessions have sent presence as writers
 	ts        float64         // the room's timestamp, as seen in frames
+	first     float64         // the timestamp at which the play began
 }
 
 func newPlay(room string, a, b *nodes) *play {
@@ -166,7 +167,10 @@ func (p *play) hasTwinWithPresence(slot int) bool {
 	return p.presence[p.identity[slot]] && p.shared(slot)
 }
 
-var placeholder = regexp.MustCompile(`@ts([+-][0-9.]+)@`)
+var (
+	placeholder   = regexp.MustCompile(`@ts([+-][0-9.]+)@`)
+	lastTimestamp = regexp.MustCompile(`"lastTimestamp":([0-9.e+-]+)`)
+)
 
 // allowOmittedUpdates takes out of the published server's broadcasts the updates that Weft's lack. Weft
 // does not pass on an update to a deleted component; package room tests that it omits no others.
@@ -231,6 +235,13 @@ func (p *play) fill(frames []string, client string) []string {
 				panic(err) // the regexp matches only numbers
 			}
 			return strconv.FormatFloat(p.ts+n, 'g', -1, 64)
+		})
+		out[i] = lastTimestamp.ReplaceAllStringFunc(out[i], func(m string) string {
+			// Weft takes an earlier timestamp for one of a lost room, on purpose.
+			if since, _ := strconv.ParseFloat(lastTimestamp.FindStringSubmatch(m)[1], 64); 0 < since && since < p.first {
+				return `"lastTimestamp":0`
+			}
+			return m
 		})
 	}
 	return out

@@ -30,20 +30,36 @@ func (r *Room) awaitDurable(ctx context.Context, q *request.Request, a *request.
 		r.storeExported(ctx, last)
 	}
 	if !commits(q, a) {
-		if err := r.log.AwaitSafe(ctx, last); err != nil {
+		if err := r.log.AwaitWrite(ctx, last); err != nil { // a room that cannot be saved must stay readable
 			return &NotAsked{fmt.Errorf("wait for the write-ahead log: %w", err)}
 		}
 		return nil
 	}
-	err := r.log.Sync(ctx, last)
-	// A new room is saved at once, so that an import of many rooms cannot outrun the storage and fill the log.
-	if errors.Is(err, wal.ErrMissed) || err == nil && q.Kind.Unguarded() == request.AskCreate && a.Err() == nil {
+	err := r.syncLog(ctx, last)
+	kind := q.Kind.Unguarded()
+	switch {
+	case errors.Is(err, wal.ErrMissed):
 		return r.commit(ctx)
-	}
-	if err != nil {
+	case err != nil:
 		return fmt.Errorf("%w: %w", ErrNotSaved, err)
+	case kind == request.AskCreate && a.Err() == nil: // so that an import of many rooms cannot outrun the storage and fill the log
+		return r.commit(ctx)
+	case kind == request.AskDelete && r.log.IsDiskFull(): // only the save frees space
+		_ = r.commit(ctx) // the log has the deletion, and the saver reports failures
 	}
 	return nil
+}
+
+// hasLastingLog reports whether the room has a log that the next node will find.
+func (r *Room) hasLastingLog() bool { return r.log != nil && !r.manager.config.EphemeralWAL }
+
+// syncLog waits until the room's changes up to last survive the machine's failure. It returns [wal.ErrMissed] if only a save
+// can make them.
+func (r *Room) syncLog(ctx context.Context, last int64) error {
+	if !r.hasLastingLog() {
+		return wal.ErrMissed
+	}
+	return r.log.Sync(ctx, last)
 }
 
 // storeExported makes the changes in an export durable. If a crash lost them, pages would differ from the room once the
@@ -52,7 +68,7 @@ func (r *Room) storeExported(ctx context.Context, last int64) {
 	const timeout = 2 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if errors.Is(r.log.Sync(ctx, last), wal.ErrMissed) {
+	if errors.Is(r.syncLog(ctx, last), wal.ErrMissed) {
 		_ = r.commit(ctx) // the saver reports failures
 	}
 }

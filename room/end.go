@@ -15,6 +15,7 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/osfile"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -165,7 +166,11 @@ func (r *Room) retryUntilDeadline(ctx context.Context, try func(context.Context)
 
 func (r *Room) isGivenUp(ctx context.Context) bool {
 	u := r.saver.failure.Load()
-	return u != nil && driver.GivesUp(ctx, u.Err, u.Since)
+	if u == nil {
+		return false
+	}
+	// On a full disk, the log has every change that was acknowledged.
+	return r.hasLastingLog() && osfile.IsDiskFull(u.Err) || driver.GivesUp(ctx, u.Err, u.Since)
 }
 
 // expediteSaves saves the changed rooms without waiting for the save interval. It skips a room that is busy with a message.

@@ -41,7 +41,7 @@ func (r *Room) touch() {
 // mayBeOutdated reports whether a room is in memory only because it was looked up and did not exist. The application
 // may have written its document to the storage since, so it is loaded again.
 func (r *Room) mayBeOutdated() bool {
-	if detectsLosses(r.config.Storage) {
+	if !isAppStorage(r.config.Storage) {
 		return false
 	}
 	r.mu.Lock()

@@ -40,7 +40,11 @@ func (m *Manager) doRequest(ctx context.Context, id string, r *request.Request) 
 			return nil, &NotAsked{err}
 		}
 		room, err := m.room(ctx, id, why)
-		if err == nil && !r.Kind.Reads() {
+		switch {
+		case err != nil, r.Kind.Reads():
+		case why == toModerate:
+			err = room.log.AdmitRemoval(ctx)
+		default:
 			err = room.log.Admit(ctx)
 		}
 		if err != nil {

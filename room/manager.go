@@ -37,6 +37,9 @@ type Config struct {
 	// [WALInStorage], or the path of a folder that only this manager uses. PerRoom cannot change it. See
 	// [Manager.OpenWAL].
 	WAL string
+	// EphemeralWAL says that the log's disk may be lost with the process, as in a container without a volume. No client
+	// resends a backend's change, so such a change then waits for the room's save. PerRoom cannot change it.
+	EphemeralWAL bool
 	// SaveInterval is how long after a change a room is saved. Rooms are saved whole, so a large
 	// room waits at least one second per 32 MiB. Default 2s, and a minute with WAL.
 	SaveInterval time.Duration

@@ -5,22 +5,33 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// An application's storage returns what was last saved. After a crash that is older than what pages have seen, or
-// nothing at all, and a write-ahead log may be gone too. Nothing distinguishes such a room from one that was closed
-// cleanly. So every room from such a storage resumes its timestamps from the clock, and a page that has seen a skipped
-// one resends what it has.
+// A room that may have lost changes resumes its timestamps from the clock, so that it issues none twice. A page that has
+// seen a skipped timestamp resends what it has.
 
-// detectsLosses reports whether a storage itself marks the rooms that may have lost changes, or keeps nothing beyond
-// the process. That holds for Weft's own: an archive's writer, a data folder and the memory store.
-func detectsLosses(s Storage) bool {
-	if _, isArchive := s.(Archive); isArchive || s == nil {
+// needsResume reports whether a room that has been loaded at a timestamp may have lost changes that its storage does not
+// know of.
+func needsResume(s Storage, timestamp int64) bool {
+	if isAppStorage(s) { // it returns what was last saved, and nothing distinguishes a crash from a clean stop
 		return true
 	}
+	// An archive and a data folder mark the stored rooms that may be outdated. But a room that they lack may have been lost
+	// with its disk, or be younger than a backup.
+	_, isArchive := s.(Archive)
+	isDataFolder := wal.StorageInfoOf(s).Files
+	return timestamp == 0 && (isArchive || isDataFolder)
+}
+
+// isAppStorage reports whether a storage is none of Weft's own: an archive's writer, a data folder or the memory store.
+func isAppStorage(s Storage) bool {
+	if _, isArchive := s.(Archive); isArchive || s == nil {
+		return false
+	}
 	files := filestore.Of(s)
-	return files != nil && files.History == nil
+	return files == nil || files.History != nil
 }
 
 // resumeLocked skips the timestamps that may have been issued, before the first event that depends on that: a page's

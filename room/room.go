@@ -102,7 +102,7 @@ func newRoom(m *Manager, id string, p *prepared) *Room {
 		inbound:     m.inbound,
 		sending:     driver.Sending{Tracer: &m.tracer, Traffic: &m.stats.Traffic, Budget: config.Budget, MaxWaitingBytes: config.MaxWaitingBytes},
 		state:       state,
-		mustResume:  !detectsLosses(config.Storage),
+		mustResume:  needsResume(config.Storage, engine.DocumentOf(state).Timestamp()),
 		subscribers: map[string]*subscriber{},
 	}
 	r.diffs = driver.Diffs[*subscriber]{Budget: config.Budget, CPU: m.cpu, Go: m.tasks.Go, Send: r.sendDiff}

@@ -132,11 +132,20 @@ func (s *saver) expedite() {
 	s.expediteLocked()
 }
 
+// retryNow repeats a failed save without waiting for its backoff.
+func (s *saver) retryNow() {
+	s.room.mu.Lock()
+	defer s.room.mu.Unlock()
+	if s.timer != nil && !s.room.closed && s.behind.State() == writebehind.Failed && s.timer.Stop() {
+		s.timer.Reset(0)
+	}
+}
+
 // expediteAfterLoss expedites the save of resent work, and of the first change after a loss. If a second crash lost
 // those changes too, the room could not tell which client has the later copy. before is the timestamp before the last
 // event. The caller holds the room's lock.
 func (s *saver) expediteAfterLoss(before int64) {
-	if s.room.log == nil && (engine.Merged(s.room.state) || before > 0 && before == s.resumed) {
+	if !s.room.hasLastingLog() && (engine.Merged(s.room.state) || before > 0 && before == s.resumed) {
 		s.urgent = true
 		s.expediteLocked()
 	}

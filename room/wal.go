@@ -133,7 +133,10 @@ func (n *nodeLog) configAt(place string, info wal.StorageInfo) wal.Config {
 		info.ID, info.Location = "", ""
 	}
 	c := &n.manager.config
-	config := wal.Config{StorageInfo: info, Logger: c.Logger, Memory: c.Budget.Limit() / replayShare, RequestCheckpoint: n.expedite, SaveAll: n.saveAll, HasSaves: n.hasSaves}
+	config := wal.Config{
+		StorageInfo: info, Logger: c.Logger, Memory: c.Budget.Limit() / replayShare,
+		RequestCheckpoint: n.expedite, RetrySaves: n.retrySaves, SaveAll: n.saveAll, HasSaves: n.hasSaves,
+	}
 	if c.Timings.WALSync != nil {
 		config.Synced = c.Timings.WALSync.Observe
 	}
@@ -143,6 +146,12 @@ func (n *nodeLog) configAt(place string, info wal.StorageInfo) wal.Config {
 func (n *nodeLog) expedite(id string) {
 	if r, ok := n.manager.Existing(id); ok {
 		r.saver.expedite()
+	}
+}
+
+func (n *nodeLog) retrySaves() {
+	for _, r := range n.manager.live() {
+		r.saver.retryNow()
 	}
 }
 

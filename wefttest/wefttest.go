@@ -47,8 +47,9 @@ func (s *Server) WithHeader(header http.Header) *Server {
 	return &with
 }
 
-// Start starts one node. Three defaults differ from those of [weft.Open]: without Authorize every token may write, without
-// a Storage or a DataDir the rooms are in memory, and without a Logger warnings go to the test's output.
+// Start starts one node. Some defaults differ from those of [weft.Open]: without Authorize every token may write, without
+// a Storage or a DataDir the rooms are in memory, and without a Logger warnings go to the test's output. It sets RedisVolatile,
+// and without a DataDir also NoLog.
 func Start(t testing.TB, c weft.Config) *Server {
 	t.Helper()
 	if c.Authorize == nil {
@@ -59,6 +60,8 @@ func Start(t testing.TB, c weft.Config) *Server {
 	if c.Storage == nil && c.DataDir == "" && c.Redis == "" {
 		c.Storage = new(store.Memory)
 	}
+	c.NoLog = c.NoLog || c.DataDir == ""
+	c.RedisVolatile = true
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	}

@@ -137,7 +137,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The write-ahead log cannot be written, so edits wait or a crash would lose some.'
+          summary: 'Edits wait, because the disk is full or the write-ahead log cannot be written.'
           runbook_url: 'https://github.com/weftsync/weft/blob/main/docs/alerts.md#weftwalfailing'
       - alert: WeftClientsRefused
         expr: sum by (job, reason) (rate(weft_upgrades_refused_total{reason=~"overloaded|authorizer_down", job="weft" }[5m])) > 0.1

@@ -319,8 +319,8 @@ dashboard:
 
 # The volume of `mode: file`.
 persistence:
-  # -- Give the node a volume. With an archive it can do without, but then has a write-ahead log only with
-  # `settings.wal: postgres` or a folder archive.
+  # -- Give the node a volume. With an archive it can do without, but with a bucket the write-ahead log is then lost
+  # with the pod.
   enabled: true
   # -- Size of the volume.
   size: 8Gi

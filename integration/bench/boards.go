@@ -47,7 +47,7 @@ func compareStorages(t *trial) {
 	if t.postgres != "" {
 		_, err := runWeft(t.ctx, t.weft, nil, "archive", "init", "--archive-url", t.postgres)
 		t.check(err)
-		storages = append(storages, server{name: "Postgres", args: []string{"--archive-url", t.postgres, "--wal", "postgres"}})
+		storages = append(storages, server{name: "Postgres", args: []string{"--archive-url", t.postgres}})
 	}
 	runs := map[string][]boardsRun{}
 	for round := range t.rounds {

@@ -56,8 +56,9 @@ func TestClusterReadingStopsWhileRedisIsDown(t *testing.T) {
 	server.Unpause(t)
 	<-done
 	p.gets(fmt.Sprintf(`"ack","messageId":"m%d"`, edits-1))
+	first := p.ackOf("m0")
 	for i := range edits {
-		if n := p.count(fmt.Sprintf(`"ack","messageId":"m%d","timestamp":%d}`, i, i+1)); n != 1 {
+		if n := p.count(fmt.Sprintf(`"ack","messageId":"m%d","timestamp":%d}`, i, first+int64(i))); n != 1 {
 			t.Errorf("m%d was acknowledged %d times", i, n)
 		}
 	}

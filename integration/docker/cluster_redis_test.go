@@ -81,7 +81,7 @@ func TestClusterLostTailOfIdleRoom(t *testing.T) {
 	}
 	poll.Until(t, "the owner to restore the lost data", func() bool {
 		n, err := c.db.HGet(t.Context(), c.key("{p%d}:r:%s", number, roomID), "timestamp").Result()
-		return err == nil && n == "5"
+		return err == nil && n == fmt.Sprint(p.ackOf("k4"))
 	})
 	if err := c.leave(a); err != nil {
 		t.Error(err)

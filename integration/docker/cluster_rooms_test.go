@@ -101,7 +101,7 @@ func testClusterOrder(c *nodes) {
 	}
 	for k, p := range list {
 		poll.Until(c, "all timestamps", func() bool { return p.count(`"documentPatches"`)+p.count(`"ack"`) == 3*each })
-		next := int64(1)
+		next := min(list[0].ackOf("k0-0"), list[1].ackOf("k1-0"), list[2].ackOf("k2-0"))
 		for _, f := range p.all() {
 			var m struct {
 				Type      string
@@ -288,7 +288,7 @@ func testClusterIdleRooms(c *nodes) {
 	again := c.enter(a, roomID, "again")
 	again.gets(`"k":{"_exists":true}`)
 	again.drawn("k2")
-	again.gets(`"timestamp":2`)
+	again.gets(fmt.Sprintf(`"timestamp":%d}`, p.ackOf("k")+1))
 }
 
 func testClusterOddNames(c *nodes) {

@@ -224,6 +224,19 @@ func (p *testClient) gets(text string) {
 	p.await("a frame with "+text, func() bool { return p.count(text) > 0 })
 }
 
+// ackOf waits for the ack of a message, and returns its timestamp.
+func (p *testClient) ackOf(id string) (timestamp int64) {
+	p.Helper()
+	ack := fmt.Sprintf(`{"type":"ack","messageId":%q,"timestamp":`, id)
+	p.gets(ack)
+	for _, f := range p.all() {
+		if rest, ok := strings.CutPrefix(f, ack); ok {
+			_, _ = fmt.Sscan(strings.TrimSuffix(rest, "}"), &timestamp) // 0 fails the caller's comparison
+		}
+	}
+	return timestamp
+}
+
 // await is poll.Until with the socket's frames in its error.
 func (p *testClient) await(what string, holds func() bool) {
 	p.Helper()

@@ -375,7 +375,7 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     assert.equal(await seedRoom({ ...refused, token: token(room) }), true)
     await until('the room to be kept', async () => Object.keys((await server.kept(room))?.state ?? {}).length === 5000)
     const kept = await server.kept(room)
-    assert.equal(kept.timestamp, 1)
+    assert.deepEqual([...new Set(Object.values(kept.timestamps).flatMap(Object.values))], [kept.timestamp])
     assert.ok(isDeepStrictEqual(kept.state, document), 'what is kept is the seed')
   })
 

@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -27,11 +26,9 @@ var kills = flag.Int("kills", 0, "how often each node is killed; by default 30 t
 func TestKillsLoseNothing(t *testing.T) {
 	weft, err := program.Weft(t.TempDir())
 	must(t, err)
-	archived := func(t *testing.T, url string, more ...string) []string {
-		if out, err := exec.Command(weft, "archive", "init", "--archive-url", url).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		return append(more, "--archive-url", url, "--archive-interval", "100ms")
+	archived := func(t *testing.T, url string) []string {
+		initArchive(t, weft, url)
+		return []string{"--archive-url", url, "--archive-interval", "100ms"}
 	}
 	t.Run("data folder", func(t *testing.T) {
 		t.Parallel()
@@ -43,7 +40,12 @@ func TestKillsLoseNothing(t *testing.T) {
 	})
 	t.Run("Postgres through a pooler", func(t *testing.T) {
 		t.Parallel()
-		killRepeatedly(t, weft, 3, archived(t, storeserver.PgBouncer(t, storeserver.Postgres(t)).URL("postgres"), "--wal", "postgres")...)
+		killRepeatedly(t, weft, 3, archived(t, storeserver.PgBouncer(t, storeserver.Postgres(t)).URL("postgres"))...)
+	})
+	bucket := startBucket(t)
+	t.Run("bucket", func(t *testing.T) {
+		t.Parallel()
+		killRepeatedly(t, weft, 3, archived(t, bucket)...)
 	})
 }
 

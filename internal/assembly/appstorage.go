@@ -1,6 +1,9 @@
 package assembly
 
 import (
+	"path/filepath"
+
+	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
@@ -14,6 +17,21 @@ func isAppStorage(s room.Storage) bool {
 		return false
 	}
 	return true
+}
+
+// revocationsFolder is in the data folder of a node with an application's storage. It is a data folder without rooms.
+const revocationsFolder = "revocations"
+
+// openAppStorage returns the config's Storage, with a place for the revocations if that has none.
+func (n *Node) openAppStorage() (openStorage, error) {
+	if _, keepsThem := n.Storage.(revoke.Memos); keepsThem || n.DataDir == "" || !isAppStorage(n.Storage) {
+		return openStorage{Storage: n.Storage}, nil
+	}
+	folder, err := n.openFolder(filepath.Join(n.DataDir, revocationsFolder))
+	if err != nil {
+		return openStorage{}, err
+	}
+	return openStorage{Storage: n.Storage, closer: folder, memos: folder}, nil
 }
 
 // watchAppStorage reports the rooms that an application's storage fails to save or load. That is no reason to send clients

@@ -37,7 +37,7 @@ func (n *Node) AwaitArchive(ctx context.Context, try func(context.Context) error
 		case errors.Is(err, archive.ErrUnfit):
 			return n.Spelling.Invalid(setting.ArchiveURL, n.withLostArchiveAdvice(err))
 		case errors.Is(err, wal.ErrUnfit):
-			return n.Spelling.Invalid(setting.WAL, err)
+			return n.unfitWAL(err)
 		case last == nil && ctx.Err() == nil:
 			n.Logger.Warn("waiting for the archive", "error", n.withLostArchiveAdvice(err))
 		}

@@ -115,6 +115,7 @@ func revocations(rooms roomHost) *revoke.List {
 		if kept, ok := l.storage.Storage.(revoke.Memos); ok {
 			return revoke.New(kept)
 		}
+		return revoke.New(l.storage.memos)
 	}
 	return revoke.New(nil)
 }

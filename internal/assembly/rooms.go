@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 
+	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/internal/transient"
@@ -172,7 +173,8 @@ func errorList(err error) []error {
 type openStorage struct {
 	room.Storage
 	closer io.Closer
-	fence  *fence // nil without an archive
+	fence  *fence       // nil without an archive
+	memos  revoke.Memos // for a Storage that cannot keep the revocations, or nil
 }
 
 // openStore opens the configured storage. Failures are errors of the config, except when another process
@@ -182,19 +184,28 @@ func (n *Node) openStore(ctx context.Context) (openStorage, error) {
 		return n.openSingle(ctx)
 	}
 	if n.Storage != nil {
-		return openStorage{Storage: n.Storage}, nil
+		return n.openAppStorage()
 	}
-	files, err := store.NewFile(n.DataDir)
+	files, err := n.openFolder(n.DataDir)
+	if err != nil {
+		return openStorage{}, err
+	}
+	return openStorage{Storage: files, closer: files}, nil
+}
+
+// openFolder opens the data folder, or a folder in it.
+func (n *Node) openFolder(dir string) (*store.File, error) {
+	files, err := store.NewFile(dir)
 	switch {
 	case errors.Is(err, store.ErrInUse):
-		return openStorage{}, err
+		return nil, err
 	case err != nil:
-		return openStorage{}, n.Spelling.Invalid(setting.DataDir, err)
+		return nil, n.Spelling.Invalid(setting.DataDir, err)
 	}
 	for _, note := range files.Notes() {
 		n.Logger.Warn(note)
 	}
-	return openStorage{Storage: files, closer: files}, nil
+	return files, nil
 }
 
 func (s openStorage) close() error {

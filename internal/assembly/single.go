@@ -34,7 +34,7 @@ func (n *Node) openSingle(ctx context.Context) (openStorage, error) {
 	if f.single, err = n.TakeArchive(ctx, a, archive.SingleConfig{Name: n.Name(), OnAsked: onHandoverRequest, OnFenced: f.raise}); err != nil {
 		return openStorage{}, err
 	}
-	return openStorage{f.single, f, f}, nil
+	return openStorage{Storage: f.single, closer: f, fence: f}, nil
 }
 
 var (

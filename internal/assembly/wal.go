@@ -3,6 +3,7 @@ package assembly
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,7 +22,6 @@ func (n *Node) prepareWAL(ctx context.Context, a *archive.Archive) error {
 	segments := wal.StorageInfoOf(a).Segments
 	switch place := n.Rooms.WAL; place {
 	case "":
-		n.Logger.Info(n.Spelling.Of(setting.NoWAL))
 		return nil
 	case room.WALInStorage:
 	default:
@@ -30,12 +30,17 @@ func (n *Node) prepareWAL(ctx context.Context, a *archive.Archive) error {
 	return n.AwaitArchive(ctx, func(ctx context.Context) error { return wal.Preflight(ctx, segments, a.ID()) })
 }
 
+// unfitWAL returns the error for a log that cannot be opened.
+func (n *Node) unfitWAL(err error) error {
+	return n.Spelling.Invalid(setting.WAL, fmt.Errorf("%w; or set %s, with which a crash loses the latest edits", err, n.Spelling.Of(setting.WALOff)))
+}
+
 // openWAL opens the manager's log.
 func (n *Node) openWAL(ctx context.Context, rooms *room.Manager) error {
 	err := rooms.OpenWAL(ctx)
 	switch {
 	case errors.Is(err, wal.ErrUnfit):
-		return n.Spelling.Invalid(setting.WAL, err)
+		return n.unfitWAL(err)
 	case err == nil || !n.archived():
 		return err
 	}

@@ -36,6 +36,7 @@ const (
 	PeerListen       Term = "--peer-listen"
 	RedisPrefix      Term = "--redis-prefix"
 	RedisURL         Term = "--redis-url"
+	RedisVolatile    Term = "--redis-volatile"
 	TrustedProxies   Term = "--trusted-proxies"
 	WAL              Term = "--wal"
 )
@@ -49,7 +50,7 @@ const (
 	StartServerWithFiles   Term = "start the server with --files"
 	// GossipFieldsHint is for a program that uses package cluster directly.
 	GossipFieldsHint     Term = " (in Go: GossipKey and GossipInsecure)"
-	NoWAL                Term = "this node has no write-ahead log, so a crash loses the edits of the last archive-interval: set --wal to postgres or to a folder"
+	WALOff               Term = "--wal off"
 	StartTimeoutExceeded Term = "start-timeout exceeded"
 )
 

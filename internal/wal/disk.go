@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/osfile"
 )
 
 const (
@@ -23,6 +25,9 @@ const (
 func (l *Log) writeToFolder(ctx context.Context, b *batch) error {
 	began := time.Now()
 	err := l.folder.Append(ctx, b.segment.number, b.offset, b.data)
+	if osfile.IsDiskFull(err) && l.dropBallast() {
+		err = l.folder.Append(ctx, b.segment.number, b.offset, b.data)
+	}
 	if errors.Is(err, errTaken) {
 		l.stalled.Store(true)
 		return err
@@ -34,9 +39,6 @@ func (l *Log) writeToFolder(ctx context.Context, b *batch) error {
 		l.size -= int64(len(b.data))
 		l.mu.Unlock()
 		l.markMissed(ctx, b.rooms, b.upto, err)
-	}
-	if b.refused != nil {
-		l.markMissed(ctx, b.refused, b.upto, errFull)
 	}
 	return nil
 }
@@ -51,15 +53,17 @@ func (l *Log) unlockAndAwaitWrite(before int64) {
 	}
 }
 
-// markMissed records that some rooms' records could not be written to a folder. It removes the marker before any client
-// is sent those changes.
+// markMissed records that some rooms' records could not be written to a folder. Those rooms' changes are not safe
+// until they are saved.
 func (l *Log) markMissed(ctx context.Context, rooms []string, upto int64, why error) {
 	l.marking.Lock()
 	defer l.marking.Unlock()
 	l.mu.Lock()
+	l.hasMissed.Store(true)
 	for _, room := range rooms {
 		if l.unsaved[room] != 0 {
-			l.missed[room] = max(l.missed[room], upto)
+			was := l.missed[room]
+			l.missed[room] = span{first: cmp.Or(was.first, l.safe.Load()+1), last: max(was.last, upto)}
 		}
 	}
 	l.failLocked(why)

@@ -27,7 +27,7 @@
 //   - A segment is a numbered run of records: a file in a folder, or rows in a database. A trim removes the segments whose
 //     records are saved.
 //   - A record is safe once it outlives the process, and clients may then be sent its change. It is synced once it outlives
-//     a power cut. It is missed if a folder could not take it, so that only a save protects its change.
+//     a power cut. It is missed if a folder could not take it, so that only a save makes its change safe.
 //   - A log is whole if it has every unsaved change that a client has been sent. A small segment, the marker, says so.
 //   - A segment is torn if it ends in an unfinished record, which a kill explains. Any other invalid bytes are damage. A hole
 //     is an entry that is missing from a tail; the entries after it cannot be replayed.
@@ -74,6 +74,8 @@
 //	open.go      opening and closing it
 //	load.go      loading a room through it
 //	writer.go    the appends of one room
+//	admit.go     when a change waits for space
+//	ballast.go   the space that is reserved for a full disk
 //	queue.go     the records that wait for their write
 //	disk.go      writes and syncs in a folder
 //	database.go  commits, and a database that is rolled back

@@ -13,7 +13,7 @@ type segment struct {
 	unneededSince time.Time // when a trim first found no needed record; guarded by Log.trimming
 }
 
-// span is the sequence numbers of a room's first and last record in a segment.
+// span is the sequence numbers of the first and the last of some records of a room.
 type span struct {
 	first int64
 	last  int64

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"sync"
 	"sync/atomic"
 
@@ -15,19 +16,16 @@ const (
 	// These limits are in multiples of the segment size.
 	maxUncommitted      = 4  // edits wait while more is not written yet
 	checkpointThreshold = 8  // the rooms with the oldest records are saved
-	refuseThreshold     = 32 // those rooms can add no more, and at twice the size no room can
+	waitThreshold       = 32 // those rooms wait, and at twice the size all rooms do
 )
 
-var (
-	errClosed = errors.New("the write-ahead log is closed")
-	errFull   = errors.New("the log is at its size limit, because rooms cannot be saved")
-)
+var errClosed = errors.New("the write-ahead log is closed")
 
 // Log is an open log. It is safe for concurrent use, and holds no lock during I/O that an append needs.
 //
 // A record waits in a batch until a task has written it, and so must its clients. A folder is synced soon afterwards.
-// If a folder fails, the node goes on without the record, and saves its room early. A commit to a database is repeated
-// until it succeeds.
+// If a folder fails, the log goes on without the record, and the room's clients wait for an early save instead. A commit
+// to a database is repeated until it succeeds.
 type Log struct {
 	config Config
 	folder *Folder // nil for a database
@@ -47,16 +45,17 @@ type Log struct {
 	marking  sync.Mutex      // held while a folder's marker changes; taken before mu
 	closing  sync.Once
 
-	safe     atomic.Int64 // the records up to this sequence number outlive the process, or are missed
-	synced   atomic.Int64 // the records up to this sequence number outlive a power cut, or are missed
-	stalled  atomic.Bool  // a folder's writes are so slow that no room waits for them
-	wentBack atomic.Bool  // a database may have segments that this log does not know
+	safe      atomic.Int64 // the records up to this sequence number outlive the process, or are missed
+	synced    atomic.Int64 // the records up to this sequence number outlive a power cut, or are missed
+	stalled   atomic.Bool  // a folder's writes are so slow that no room waits for them
+	hasMissed atomic.Bool  // a record has ever been missed, so [Writer.Safe] must look at missed
+	wentBack  atomic.Bool  // a database may have segments that this log does not know
 
 	// mu guards the fields below.
 	mu      sync.Mutex
 	seq     int64            // the sequence number of the last record
 	unsaved map[string]int64 // for each room with a tail, the sequence number at which the tail begins
-	missed  map[string]int64 // for each room, the last record that could not be written, until the room is saved
+	missed  map[string]span  // for each room, the records that could not be written, until the room is saved
 
 	segments    []*segment // oldest first
 	current     *segment   // takes the next record; nil if that record begins a segment
@@ -67,6 +66,9 @@ type Log struct {
 	buffer   []byte   // reused to encode a record
 	lag      lag
 	progress chan struct{} // closed and replaced after each write, sync and trim
+
+	ballast  *os.File // nil for a database, and while diskFull is set
+	diskFull bool     // edits wait until the ballast fits again
 
 	failure  error // nil while the log works; in a folder, the marker is absent while it is set
 	failures int64 // how many there have been

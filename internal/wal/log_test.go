@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"context"
 	"errors"
 	"os"
 	"strings"
@@ -69,14 +70,20 @@ func TestFailingDisk(t *testing.T) {
 			n := newNode(t).start()
 			a := n.room("a").add(1)
 			must(t, n.folder.open[1].Close()) // appends fail from now on
-			if err := a.Sync(t.Context(), a.add(1).Last()); !errors.Is(err, ErrMissed) || n.Status().Err == nil || a.Safe() < a.Last() || <-n.checkpointRequests != "a" {
+			n.skipAck = true
+			logged := a.Last()
+			if err := a.Sync(t.Context(), a.add(1).Last()); !errors.Is(err, ErrMissed) || n.Status().Err == nil || <-n.checkpointRequests != "a" {
 				t.Fatalf("got %v with the status %+v", err, n.Status())
 			}
 			advance(time.Minute)
 			n.wantLogged("cannot be written")
+			if a.Safe() != logged {
+				t.Fatalf("the records up to %d are safe, though only %d are stored", a.Safe(), logged)
+			}
+			must(t, a.AwaitWrite(t.Context(), a.Last()))
 			notes := 1
 			if recovers {
-				a.save()
+				must(t, a.save().AwaitSafe(t.Context(), a.Last()))
 				advance(time.Minute)
 				must(t, errors.Join(a.Sync(t.Context(), a.add(1).Last()), n.Status().Err))
 				notes = 3
@@ -87,6 +94,22 @@ func TestFailingDisk(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMissedRecordIsSafeOnceASaveHasIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t).start()
+		a, b := n.room("a").add(1), n.room("b").add(1)
+		must(t, n.folder.open[1].Close()) // appends fail from now on
+		n.skipAck = true
+		inSave := a.add(1).Last()
+		saved := a.beginSave()
+		a.add(1)
+		saved()
+		if a.Safe() < inSave || a.Safe() >= a.Last() || b.Safe() < b.Last() {
+			t.Errorf("a is safe up to %d, was saved at %d and is at %d; b is safe up to %d and at %d", a.Safe(), inSave, a.Last(), b.Safe(), b.Last())
+		}
+	})
 }
 
 func TestRoomThatCannotBeSavedAffectsNoOtherRoom(t *testing.T) {
@@ -103,10 +126,16 @@ func TestRoomThatCannotBeSavedAffectsNoOtherRoom(t *testing.T) {
 		if got := len(n.content("*.wal")); got > 20*segment || int64(got) != n.Status().Bytes || len(n.checkpointRequests) == 0 {
 			t.Errorf("the log has %d bytes and the status %+v; %d rooms were hurried", got, n.Status(), len(n.checkpointRequests))
 		}
-		if err := stuck.Sync(t.Context(), stuck.add(500).Last()); !errors.Is(err, ErrMissed) || n.Status().Bytes > (refuseThreshold+1)*segment {
-			t.Errorf("got %v with the status %+v", err, n.Status())
+		waiting, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for stuck.Admit(waiting) == nil {
+			stuck.add(1)
 		}
-		must(t, busy.Sync(t.Context(), busy.add(1).Last()))
+		if n.Status().Bytes > (waitThreshold+1)*segment {
+			t.Errorf("the status is %+v", n.Status())
+		}
+		must(t, errors.Join(stuck.Sync(t.Context(), stuck.Last()), stuck.AdmitRemoval(t.Context())))
+		must(t, errors.Join(busy.Admit(t.Context()), busy.Sync(t.Context(), busy.add(1).Last())))
 		stuck.save()
 		busy.save()
 		if advance(time.Minute); n.content("*.wal") != "" || n.Status().Err != nil {
@@ -185,8 +214,9 @@ func TestNodeGoesOnWhenTheProcessThatTookItsFolderHasGone(t *testing.T) {
 		advance(5 * time.Second)
 		a.add(1)
 		other.kill()
-		if err := a.Sync(t.Context(), a.Last()); !errors.Is(err, ErrMissed) || a.Safe() < a.Last() {
+		if err := a.Sync(t.Context(), a.Last()); !errors.Is(err, ErrMissed) || a.Safe() >= a.Last() {
 			t.Errorf("got %v", err)
 		}
+		must(t, a.save().AwaitSafe(t.Context(), a.Last()))
 	})
 }

@@ -60,6 +60,7 @@ func (l *Log) mark(ctx context.Context, state string) error {
 	l.marked = err == nil && text != nil
 	switch {
 	case l.folder == nil: // a database's failure depends only on its commits
+	case l.diskFull: // the failure lasts until the ballast fits
 	case err != nil:
 		l.failLocked(err)
 	default:

@@ -19,6 +19,8 @@ type Config struct {
 	Logger      *slog.Logger
 	// RequestCheckpoint asks for a checkpoint of a room soon, because the log is large or failing. It must not wait for it.
 	RequestCheckpoint func(room string)
+	// RetrySaves asks to repeat failed saves at once, because the disk has space again. It must not wait for them.
+	RetrySaves func()
 	// SaveAll makes sure that the storage has every loaded room, after [ErrLost]. Clients wait meanwhile.
 	SaveAll func(context.Context)
 	// HasSaves reports whether the storage still has some saves, after [ErrRestarted].
@@ -64,7 +66,7 @@ func Open(ctx context.Context, c Config) (_ *Log, err error) {
 	}
 	signal := func() chan struct{} { return make(chan struct{}, 1) }
 	l := &Log{
-		config: c, trimming: flow.NewSemaphore(1), adopting: flow.NewSemaphore(1), unsaved: map[string]int64{}, missed: map[string]int64{},
+		config: c, trimming: flow.NewSemaphore(1), adopting: flow.NewSemaphore(1), unsaved: map[string]int64{}, missed: map[string]span{},
 		appended: signal(), written: signal(), urgent: signal(), needsTrim: signal(), busy: signal(), progress: make(chan struct{}),
 	}
 	l.folder, _ = c.Segments.(*Folder)
@@ -92,6 +94,7 @@ func Open(ctx context.Context, c Config) (_ *Log, err error) {
 	if err := l.mark(ctx, markedOpen); err != nil && l.folder == nil { // a node starts on a full disk
 		return nil, err
 	}
+	l.restoreBallast()
 	ctx, l.stop = context.WithCancel(context.WithoutCancel(ctx))
 	for _, task := range []func(context.Context){l.writeLoop, l.syncLoop, l.monitorLoop, l.trimLoop} {
 		l.tasks.Go(func() { task(ctx) })
@@ -163,6 +166,7 @@ func (l *Log) Close(ctx context.Context) (err error) {
 		if l.folder != nil {
 			l.folder.close()
 		}
+		_ = l.ballast.Close() // it is empty, or nil
 	})
 	return err
 }

@@ -24,9 +24,8 @@ type batch struct {
 	began   time.Time // when the first record was queued
 	sent    bool      // a write has begun, so no record may be added: a repeated commit must have the same data
 
-	rooms   []string // in a folder, the rooms of the records, with repetitions
-	refused []string // the rooms whose records a full folder has left out
-	saves   []Save   // the saves that the records confirm
+	rooms []string // in a folder, the rooms of the records, with repetitions
+	saves []Save   // the saves that the records confirm
 }
 
 // appendLocked queues a record, which gets the sequence number l.seq. It returns the batch with the record's end.
@@ -50,17 +49,11 @@ func (l *Log) appendLocked(kind int64, room string, body []byte) *batch {
 		l.buffer = data
 	}
 	var b *batch
-	switch {
-	case l.folder == nil: // a commit that can never finish in time would block all rooms forever
+	if l.folder == nil { // a commit that can never finish in time would block all rooms forever
 		for part := range slices.Chunk(data, batchBytes) {
 			b = l.batchLocked(part)
 		}
-	case kind == kindEntry && l.fullLocked(room):
-		b = l.batchLocked(nil)
-		if !slices.Contains(b.refused, room) {
-			b.refused = append(b.refused, room)
-		}
-	default:
+	} else {
 		b = l.batchLocked(data)
 		b.rooms = append(b.rooms, room)
 	}
@@ -83,19 +76,6 @@ func (l *Log) batchLocked(data []byte) (b *batch) {
 	l.current.size += int64(len(data))
 	l.size += int64(len(data))
 	return b
-}
-
-// fullLocked reports whether a room may add no more. A room that cannot be saved is refused before its neighbours.
-func (l *Log) fullLocked(room string) bool {
-	limit := l.segmentsWorth(refuseThreshold)
-	if l.size <= limit {
-		return false
-	}
-	if l.size > 2*limit {
-		return true
-	}
-	tailStart := l.unsaved[room]
-	return tailStart != 0 && tailStart <= l.segments[0].last // the room keeps the oldest segment from being trimmed
 }
 
 // writeLoop writes whenever there are new records, until ctx ends. A raw system call from the room would be cheaper, but a

@@ -5,6 +5,10 @@ import "context"
 // FolderName is the name of the log's folder within a data folder or a folder archive.
 const FolderName = ".weft.wal"
 
+// BesideStorage is the name of the log's folder within the data folder of a node whose storage is elsewhere. It differs
+// from [FolderName], since that data folder may still have its own rooms and log.
+const BesideStorage = "wal"
+
 // StorageInfo is the part of a storage that concerns the log.
 type StorageInfo struct {
 	// Segments is the storage's own place for a log, or nil if it has none.

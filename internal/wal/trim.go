@@ -42,6 +42,11 @@ func (l *Log) trimLoop(ctx context.Context) {
 		}
 		limited, cancel := context.WithTimeout(ctx, commitTimeout)
 		err := l.trim(limited, l.trimModeFor(status))
+		if l.restoreBallast() {
+			log.Info("the disk has space again, and edits go on")
+			l.config.RetrySaves()
+			status.Err = nil
+		}
 		if unmarked {
 			err = errors.Join(err, l.mark(limited, markedOpen))
 		}
@@ -49,13 +54,9 @@ func (l *Log) trimLoop(ctx context.Context) {
 		switch {
 		case ctx.Err() != nil:
 			return
-		case status.Err != nil && l.folder == nil:
-			reports.Do(func() {
-				log.Error("the write-ahead log cannot be written; edits are not acknowledged until it can", "error", status.Err)
-			})
 		case status.Err != nil:
 			reports.Do(func() {
-				log.Error("the write-ahead log cannot be written; rooms are saved every few seconds instead, and a crash may lose their last edits", "error", status.Err)
+				log.Error("the write-ahead log cannot be written; edits are not acknowledged until they are stored", "error", status.Err)
 			})
 		case err != nil:
 			reports.Do(func() { log.Warn("saved changes cannot be removed from the write-ahead log", "error", err) })

@@ -81,12 +81,25 @@ func (w *Writer) Last() int64 {
 	return w.last
 }
 
-// Safe returns the sequence number up to which changes outlive the process, so that clients may be sent them.
+// Safe returns the sequence number up to which the room's changes outlive the process, so that clients may be sent them.
 func (w *Writer) Safe() int64 {
 	if w == nil {
 		return math.MaxInt64
 	}
-	return w.log.safe.Load()
+	if safe := w.log.safe.Load(); !w.log.hasMissed.Load() {
+		return safe
+	}
+	w.log.mu.Lock()
+	defer w.log.mu.Unlock()
+	return w.safeLocked()
+}
+
+func (w *Writer) safeLocked() int64 {
+	safe := w.log.safe.Load()
+	if missed, ok := w.log.missed[w.room]; ok {
+		return min(safe, missed.first-1)
+	}
+	return safe
 }
 
 // AwaitSafe waits until [Writer.Safe] has reached seq.
@@ -94,7 +107,15 @@ func (w *Writer) AwaitSafe(ctx context.Context, seq int64) error {
 	if w.Safe() >= seq {
 		return nil
 	}
-	return w.log.await(ctx, func() bool { return w.Safe() >= seq })
+	return w.log.await(ctx, func() bool { return w.safeLocked() >= seq })
+}
+
+// AwaitWrite is [Writer.AwaitSafe], but does not wait for the save that a missed record needs.
+func (w *Writer) AwaitWrite(ctx context.Context, seq int64) error {
+	if w == nil || w.log.safe.Load() >= seq {
+		return nil
+	}
+	return w.log.await(ctx, func() bool { return w.log.safe.Load() >= seq })
 }
 
 // Sync waits until the room's changes up to seq survive a power cut. It may return [ErrMissed].
@@ -105,32 +126,11 @@ func (w *Writer) Sync(ctx context.Context, seq int64) error {
 	err := w.log.syncUpto(ctx, seq)
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
-	missed := err == nil && w.log.missed[w.room] != 0
-	if missed || errors.Is(err, errClosed) {
+	_, missed := w.log.missed[w.room]
+	if err == nil && missed || errors.Is(err, errClosed) {
 		return ErrMissed
 	}
 	return err
-}
-
-// Admit waits until the log has space for another change of the room.
-func (w *Writer) Admit(ctx context.Context) error {
-	if w == nil {
-		return nil
-	}
-	l := w.log
-	if l.folder != nil && !l.stalled.Load() { // each append has waited for its write, so nothing is queued
-		return nil
-	}
-	return l.await(ctx, func() bool {
-		var waiting int64
-		for _, b := range l.batches {
-			waiting += int64(len(b.data))
-		}
-		if waiting >= l.segmentsWorth(maxUncommitted) {
-			return false
-		}
-		return l.folder != nil || !l.fullLocked(w.room) // a full folder misses the record, and a full database makes the room wait
-	})
 }
 
 // Position returns the end of the log, for [Writer.Checkpoint].
@@ -180,8 +180,10 @@ func (w *Writer) appendCheckpoint(c checkpoint) {
 	} else {
 		l.unsaved[w.room] = c.upto + 1
 	}
-	if allSaved || l.missed[w.room] <= c.upto {
+	if missed := l.missed[w.room]; allSaved || missed.last <= c.upto {
 		delete(l.missed, w.room)
+	} else {
+		l.missed[w.room] = span{first: max(missed.first, c.upto+1), last: missed.last}
 	}
 	b := l.appendLocked(kindCheckpoint, w.room, c.body())
 	b.saves = append(b.saves, Save{w.room, c.timestamp})

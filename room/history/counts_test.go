@@ -66,7 +66,7 @@ func TestRestoreAndRevertCountEntities(t *testing.T) {
 		{history.Restore{Keys: []string{"x"}}, 2, history.Counts{Changed: 1}},
 		{history.Restore{Keys: []string{"y", "y/A", "z"}}, 4, history.Counts{Created: 1, Deleted: 1}},
 	} {
-		c.At, c.DryRun = history.Timestamp(1), true
+		c.At, c.DryRun = s.nth(1), true
 		if done := must(s.Restore(s.ctx, "r", c.Restore)); done.Entities != c.want || done.Created+done.Changed+done.Deleted != c.components {
 			t.Errorf("%+v: %+v", c, done)
 		}

@@ -1,6 +1,7 @@
 package history_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -17,8 +18,9 @@ import (
 type site struct {
 	*testing.T
 	*history.History
-	ctx  context.Context
-	host *room.Manager
+	ctx   context.Context
+	host  *room.Manager
+	first int64 // the timestamp of the first write
 }
 
 func must[T any](v T, err error) T {
@@ -49,7 +51,17 @@ func newSiteWith(t *testing.T, c room.Config) *site {
 // write applies one patch as the subject who, whose client is who + "-tab".
 func (s *site) write(who, patch string, args ...any) (timestamp int64) {
 	w := room.Write{Client: who + "-tab", Patches: fmt.Appendf(nil, "["+patch+"]", args...)}
-	return must(s.host.Write(history.WithSubject(s.ctx, who), "r", w))
+	timestamp = must(s.host.Write(history.WithSubject(s.ctx, who), "r", w))
+	s.first = cmp.Or(s.first, timestamp)
+	return timestamp
+}
+
+// nth returns the moment of the room's nth change. 0 is the empty room.
+func (s *site) nth(n int64) history.Moment {
+	if n == 0 {
+		return history.Timestamp(0)
+	}
+	return history.Timestamp(s.first + n - 1)
 }
 
 // each returns a patch that gives the same fields to n components.

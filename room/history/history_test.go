@@ -28,7 +28,7 @@ func TestEveryMomentCanBeRead(t *testing.T) {
 		t.Error("a later time is not the present")
 	}
 	_, err := s.Document(s.ctx, "r", history.Time(time.Now().Add(-time.Hour)))
-	if gone, is := errors.AsType[*history.GoneError](err); !is || gone.Oldest.Timestamp != 1 {
+	if gone, is := errors.AsType[*history.GoneError](err); !is || gone.Oldest.Timestamp != s.first {
 		t.Errorf("before the room: %v", err)
 	}
 	if _, err := s.Document(s.ctx, "other", history.Timestamp(1)); !errors.Is(err, room.ErrNoRoom) {
@@ -64,11 +64,12 @@ func TestChangesBetweenMoments(t *testing.T) {
 	}
 }
 
+// items lists the history, with changes counted from 1.
 func (s *site) items(q history.Query) (all []string) {
 	for {
 		page := must(s.List(s.ctx, "r", q))
 		for _, it := range page.Items {
-			all = append(all, fmt.Sprintf("%s %s %d-%d +%d ~%d -%d", it.Subject, it.Kind, it.From, it.To, it.Created, it.Changed, it.Deleted))
+			all = append(all, fmt.Sprintf("%s %s %d-%d +%d ~%d -%d", it.Subject, it.Kind, it.From-s.first+1, it.To-s.first+1, it.Created, it.Changed, it.Deleted))
 		}
 		if q.After = page.Next; q.After == "" {
 			return all
@@ -94,7 +95,7 @@ func TestItemsAreBurstsOfOneAuthor(t *testing.T) {
 		"subject": {history.Query{Subject: "ann"}, all[3:]},
 		"client":  {history.Query{Client: "bob-tab"}, all[:3]},
 		"key":     {history.Query{Key: "e1/N"}, []string{all[1], all[3]}},
-		"span":    {history.Query{Span: history.Span{From: history.Timestamp(4), To: history.Timestamp(5)}}, []string{all[1], "bob edit 4-4 +0 ~1 -0"}},
+		"span":    {history.Query{Span: history.Span{From: s.nth(4), To: s.nth(5)}}, []string{all[1], "bob edit 4-4 +0 ~1 -0"}},
 	} {
 		if got := s.items(c.query); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)

@@ -145,7 +145,7 @@ func (s *scenario) restore(by string, at int64) bool {
 
 // undo makes a restore or a revert, and sometimes takes it back.
 func (s *scenario) undo(by string, authors []string) {
-	before, at := s.live(), 1+s.Int64N(s.now)
+	before, at := s.live(), s.first+s.Int64N(s.now-s.first+1)
 	changed := s.IntN(2) == 0 && s.restore(by, at) || s.revert(by, []string{s.pick(authors...), s.pick(authors...)}[s.IntN(2):], at, s.now)
 	switch n := s.IntN(3); {
 	case !changed, n == 0:

@@ -99,7 +99,7 @@ func TestRevertOfASecondCreation(t *testing.T) {
 			s := newSite(t)
 			s.tell(c.story)
 			for _, repeated := range []bool{false, true} {
-				done := must(s.Revert(s.ctx, "r", history.Revert{Subject: "a", Span: history.Span{From: history.Timestamp(c.from)}}))
+				done := must(s.Revert(s.ctx, "r", history.Revert{Subject: "a", Span: history.Span{From: s.nth(c.from)}}))
 				s.holds(c.want)
 				if got := strings.Join(done.Skipped, " "); !repeated && got != c.skipped {
 					t.Errorf("skipped %q, want %q", got, c.skipped)
@@ -136,7 +136,7 @@ func TestRepeatedRevertKeepsARestoreThatItCouldNotUndo(t *testing.T) {
 	s := newSite(t)
 	s.tell(`b {"f/N":{+}}; admin {"k/N":{+,"x":1}}; b {"k/N":{"x":2,"to":"f"}}; restore 2; b {"f/N":{-}}; admin {"k/N":{-}}`)
 	for range 2 {
-		must(s.Revert(s.ctx, "r", history.Revert{Subject: "admin", Span: history.Span{To: history.Timestamp(6)}}))
+		must(s.Revert(s.ctx, "r", history.Revert{Subject: "admin", Span: history.Span{To: s.nth(6)}}))
 		s.holds(`{"k/N":{"x":1}}`)
 	}
 }
@@ -145,7 +145,7 @@ func TestRepeatedRevertTellsAKeptNullFromALostReference(t *testing.T) {
 	s := newSite(t)
 	s.tell(`b {"f/N":{+},"k/N":{+,"x":1,"to":"f"}}; admin {"k/N":{"x":2,"to":null}}; admin {"k/N":{-}}; b {"f/N":{-}}; admin {"f/N":{+}}; revert admin 5; admin {"k/N":{+}}`)
 	for range 2 {
-		must(s.Revert(s.ctx, "r", history.Revert{Subject: "admin", Span: history.Span{To: history.Timestamp(7)}}))
+		must(s.Revert(s.ctx, "r", history.Revert{Subject: "admin", Span: history.Span{To: s.nth(7)}}))
 		s.holds(`{"k/N":{"to":null,"x":2}}`)
 	}
 }

@@ -115,12 +115,13 @@ func TestRestoreAllOrAPart(t *testing.T) {
 			s := newSite(t)
 			c.At = history.Timestamp(s.write("ann", `{"a":{"_exists":true,"x":1},"b":{"_exists":true,"x":1},"c":{"_exists":true,"x":1}}`))
 			s.write("bob", `{"a":{"x":2,"y":2},"b":{"_exists":false},"c":{"_exists":false},"d":{"_exists":true}}`)
-			c.done.From, c.done.FromTime = 1, must(s.List(s.ctx, "r", history.Query{Subject: "ann"})).Items[0].EndedAt
+			c.done.Timestamp += s.first - 1
+			c.done.From, c.done.FromTime = s.first, must(s.List(s.ctx, "r", history.Query{Subject: "ann"})).Items[0].EndedAt
 			if done := must(s.Restore(history.WithSubject(s.ctx, "eve"), "r", c.Restore)); done != c.done {
 				t.Errorf("%+v, want %+v", done, c.done)
 			}
 			s.holds(c.want)
-			if it := s.lastItem(); c.done.Timestamp == 3 && (it.Kind != "restore" || it.Subject != "eve") {
+			if it := s.lastItem(); c.done.Timestamp == s.first+2 && (it.Kind != "restore" || it.Subject != "eve") {
 				t.Errorf("the history has %+v", it)
 			}
 		})
@@ -141,7 +142,7 @@ func TestRestoreBringsBackADeletedRoom(t *testing.T) {
 		s := newSite(t)
 		s.write("ann", `{"a":{"_exists":true},"SINGLETON/s":{"_exists":true,"x":1}}`)
 		must(0, s.host.Delete(s.ctx, "r", time.Hour))
-		r := history.Restore{At: history.Timestamp(int64(at)), DryRun: true}
+		r := history.Restore{At: s.nth(int64(at)), DryRun: true}
 		if done := must(s.Restore(s.ctx, "r", r)); done.Created != 2*at {
 			t.Errorf("a dry run: %+v", done)
 		}
@@ -170,7 +171,7 @@ func TestConcurrentErasureIsNeverUndone(t *testing.T) {
 		if reverts {
 			_, err = s.Revert(s.ctx, "r", history.Revert{Subject: "bob"})
 		} else {
-			_, err = s.Restore(s.ctx, "r", history.Restore{At: history.Timestamp(1)})
+			_, err = s.Restore(s.ctx, "r", history.Restore{At: s.nth(1)})
 		}
 		if gone, is := errors.AsType[*history.GoneError](err); !is || gone.Oldest.Timestamp <= 2 {
 			t.Errorf("reverts %t: %v", reverts, err)
@@ -197,7 +198,7 @@ func TestARetriedRestoreGetsTheFirstAnswer(t *testing.T) {
 			t.Errorf("%s: %+v, %v, want %+v", key, again, err, first)
 		}
 		s.holds(`{"a":{"x":"` + key + `"}}`)
-		if _, err := s.Restore(s.ctx, "r", history.Restore{At: history.Timestamp(1), Key: key}); !errors.Is(err, room.ErrKeyReused) {
+		if _, err := s.Restore(s.ctx, "r", history.Restore{At: s.nth(1), Key: key}); !errors.Is(err, room.ErrKeyReused) {
 			t.Errorf("another moment: %v", err)
 		}
 	}

@@ -208,14 +208,14 @@ func TestRevertInARoomThatIsFullOfDeletions(t *testing.T) {
 	s.holds(before)
 }
 
-// tell is like play, but also knows "restore TIMESTAMP", "revert WHOM [FROM]", "delete WHO" and "create".
+// tell is like play, but also knows "restore N", "revert WHOM [N]", "delete WHO" and "create". N counts the changes.
 func (s *site) tell(story string) {
 	admin := history.WithSubject(s.ctx, "admin")
 	for step := range strings.SplitSeq(story, "; ") {
 		words := strings.Fields(step)
 		var at history.Moment
 		if n, err := strconv.ParseInt(words[len(words)-1], 10, 64); err == nil {
-			at = history.Timestamp(n)
+			at = s.nth(n)
 		}
 		switch words[0] {
 		case "restore":
@@ -263,27 +263,27 @@ func TestRevertUndoesWhatTheAuthorHasResent(t *testing.T) {
 func TestRevertSelectsChanges(t *testing.T) {
 	s := newSite(t)
 	s.play(`b {"k":{+,"v":0,"w":0,"x":0,"y":0,"z":0}}`, `a {"k":{"v":1}}`, `a {"k":{"w":1}}`, `a {"k":{"x":1,"y":1}}`, `a {"k":{"y":2}}`, `c {"k":{"z":1}}`)
-	r := history.Revert{Span: history.Span{From: history.Timestamp(3), To: history.Timestamp(4)}, Author: "a-tab", DryRun: true}
-	want := history.Reverted{Restored: history.Restored{Timestamp: 6, Changed: 1}, Skipped: []string{"k"}}
+	r := history.Revert{Span: history.Span{From: s.nth(3), To: s.nth(4)}, Author: "a-tab", DryRun: true}
+	want := history.Reverted{Restored: history.Restored{Timestamp: s.first + 5, Changed: 1}, Skipped: []string{"k"}}
 	if done := must(s.Revert(s.ctx, "r", r)); !reflect.DeepEqual(done, want) {
 		t.Errorf("a dry run: %+v", done)
 	}
 	r.DryRun = false
 	must(s.Revert(history.WithSubject(s.ctx, "admin"), "r", r))
 	s.holds(`{"k":{"v":1,"w":0,"x":0,"y":2,"z":1}}`)
-	if it := s.lastItem(); it.Kind != "revert" || it.Subject != "admin" || it.From != 7 {
+	if it := s.lastItem(); it.Kind != "revert" || it.Subject != "admin" || it.From != s.first+6 {
 		t.Errorf("the history has %+v", it)
 	}
 	must(s.Revert(s.ctx, "r", history.Revert{Subject: "c"})) // the first has sent z along, but not changed it
 	must(s.Revert(s.ctx, "r", history.Revert{Subject: "admin"}))
 	s.holds(`{"k":{"v":1,"w":1,"x":1,"y":2,"z":0}}`)
 
-	if done := must(s.Revert(s.ctx, "r", history.Revert{Subject: "a", Author: "b-tab"})); !reflect.DeepEqual(done, history.Reverted{Restored: history.Restored{Timestamp: 9}}) {
+	if done := must(s.Revert(s.ctx, "r", history.Revert{Subject: "a", Author: "b-tab"})); !reflect.DeepEqual(done, history.Reverted{Restored: history.Restored{Timestamp: s.first + 8}}) {
 		t.Errorf("nobody: %+v", done)
 	}
 	for want, r := range map[error]history.Revert{
 		history.ErrNoAuthor:  {},
-		history.ErrBackwards: {Subject: "a", Span: history.Span{From: history.Timestamp(2), To: history.Timestamp(1)}},
+		history.ErrBackwards: {Subject: "a", Span: history.Span{From: s.nth(2), To: s.nth(1)}},
 		room.ErrChanged:      {Subject: "a", If: new(int64)},
 	} {
 		if _, err := s.Revert(s.ctx, "r", r); !errors.Is(err, want) {
@@ -346,7 +346,7 @@ func TestRevertSkipsWhatFollowsAGapWithoutAState(t *testing.T) {
 		s.Changes[1].Kind, s.Changes[1].Patches = history.KindGap, nil
 		return true
 	}
-	at := history.Timestamp
+	at := s.nth
 	by.moments = map[history.Moment]history.Moment{at(2): at(1), at(3): at(1), at(4): at(1)} // the next snapshot is at 5
 	if done := must(s.Revert(s.ctx, "r", history.Revert{Subject: "a"})); !slices.Equal(done.Skipped, []string{"k", "m"}) {
 		t.Errorf("%+v", done)
@@ -365,7 +365,7 @@ func TestRevertNeedsEveryChangeOfItsSpan(t *testing.T) {
 	}
 	by.edit = func(s *history.Stretch) bool { return s.First > 1 }
 	began := must(s.List(s.ctx, "r", history.Query{})).Oldest.Time
-	for _, from := range []history.Moment{{}, history.Timestamp(2), history.Time(began)} {
+	for _, from := range []history.Moment{{}, s.nth(2), history.Time(began)} {
 		_, err := s.Revert(s.ctx, "r", since(from))
 		gone, is := errors.AsType[*history.GoneError](err)
 		if !is {
@@ -439,7 +439,8 @@ func TestRevertAgreesWithAModel(t *testing.T) {
 				} else {
 					st.after = maps.Clone(doc[st.key])
 				}
-				at := s.write(who, "%s", must(json.Marshal(components{st.key: patch})))
+				s.write(who, "%s", must(json.Marshal(components{st.key: patch})))
+				at := int64(len(steps) + 1)
 				st.undone = who == "a" && from <= at && at <= to
 				steps = append(steps, st)
 			}
@@ -451,7 +452,7 @@ func TestRevertAgreesWithAModel(t *testing.T) {
 					act("b")
 				}
 			}
-			must(s.Revert(s.ctx, "r", history.Revert{Span: history.Span{From: history.Timestamp(from), To: history.Timestamp(to)}, Subject: "a"}))
+			must(s.Revert(s.ctx, "r", history.Revert{Span: history.Span{From: s.nth(from), To: s.nth(to)}, Subject: "a"}))
 			modelRevert(doc, steps)
 			for key, c := range doc {
 				if c["_exists"] == nil {

@@ -58,14 +58,15 @@ func (a *App) of(roomID string) (events []string) {
 func testCallbacks(x *fixture) {
 	_, one := x.connect("one", room.ReadWrite)
 	_, two := x.connect("two", room.ReadWrite)
+	two.Receive(fmt.Appendf(nil, `{"type":"reconnect","protocolVersion":%d,"lastTimestamp":0}`, protocol.Version))
 	two.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"a":{"_exists":true}}]}`))
 	two.Leave()
 	_ = poll.Wait(x.ctx, func() bool { return len(x.app.of(x.room)) >= 4 }) // two has left
-	x.write(`[{"a":{"n":1}}]`)
+	last := x.write(`[{"a":{"n":1}}]`)
 	one.Leave()
 	want := []string{
-		"one joined, 1 present", "two joined, 2 present", `two made 1: [{"a":{"_exists":true}}]`, "two left, 1 remain",
-		`server made 2: [{"a":{"n":1}}]`, "one left, 0 remain",
+		"one joined, 1 present", "two joined, 2 present", fmt.Sprintf(`two made %d: [{"a":{"_exists":true}}]`, last-1), "two left, 1 remain",
+		fmt.Sprintf(`server made %d: [{"a":{"n":1}}]`, last), "one left, 0 remain",
 	}
 	_ = poll.Wait(x.ctx, func() bool { return len(x.app.of(x.room)) >= len(want) })
 	x.same(x.app.of(x.room), want)
@@ -100,20 +101,20 @@ func (*App) FilterPatch(_ context.Context, s room.SessionInfo, patches json.RawM
 
 func testFilter(x *fixture) {
 	x.create("")
-	x.write(`[{"a":{"_exists":true,"n":1}}]`)
+	first := x.write(`[{"a":{"_exists":true,"n":1}}]`)
 	one, s := x.connect("one", room.ReadWrite)
 	defer s.Leave()
 	two, other := x.connect("two", room.ReadWrite)
 	defer other.Leave()
 	for n, word := range []string{"refuse", "panic", "nonsense"} {
 		s.Receive(fmt.Appendf(nil, `{"type":"patch","messageId":"m%d","documentPatches":[{"a":{"n":%q}},{"b":{"_exists":true}}],"ephemeralPatches":[{"c%d":{"_exists":true}}]}`, n, word, n))
-		one.awaitFrame(x, fmt.Sprintf(`"messageId":"m%d","timestamp":1}`, n))
+		one.awaitFrame(x, fmt.Sprintf(`"messageId":"m%d","timestamp":%d}`, n, first))
 		two.awaitFrame(x, fmt.Sprintf(`"ephemeralPatches":[{"c%d":{"_exists":true}}]`, n))
 	}
 	one.await(x, "truth", func(frames []string, _ *protocol.Close) bool {
 		n := 0
 		for _, f := range frames {
-			if f == `{"type":"patch","clientId":"","documentPatches":[{"a":{"_exists":true,"n":1},"b":{"_exists":false}}],"timestamp":1}` {
+			if f == fmt.Sprintf(`{"type":"patch","clientId":"","documentPatches":[{"a":{"_exists":true,"n":1},"b":{"_exists":false}}],"timestamp":%d}`, first) {
 				n++
 			}
 		}
@@ -122,8 +123,8 @@ func testFilter(x *fixture) {
 	s.Receive([]byte(`{"type":"patch","messageId":"n","documentPatches":[{"a":{"n":1000}}]}`))
 	one.awaitFrame(x, `"documentPatches":[{"a":{"_exists":true,"n":2}}]`)
 	two.awaitFrame(x, `"documentPatches":[{"a":{"n":2}}]`)
-	s.Receive(fmt.Appendf(nil, `{"type":"reconnect","protocolVersion":%d,"lastTimestamp":2,"documentPatches":[{"a":{"n":"refuse"}}]}`, protocol.Version))
-	one.awaitFrame(x, `{"type":"synced","timestamp":2}`)
+	s.Receive(fmt.Appendf(nil, `{"type":"reconnect","protocolVersion":%d,"lastTimestamp":%d,"documentPatches":[{"a":{"n":"refuse"}}]}`, protocol.Version, first+1))
+	one.awaitFrame(x, fmt.Sprintf(`{"type":"synced","timestamp":%d}`, first+1))
 	x.is(x.state(), `{"a":{"_exists":true,"n":2}}`)
 	s.Receive([]byte(`{"type":"patch","messageId":"o","documentPatches":[{"a":{"n":"add"}}]}`))
 	one.awaitFrame(x, `"documentPatches":[{"a":{"_exists":true,"n":2},"added":{"_exists":true}}]`)

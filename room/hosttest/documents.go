@@ -24,36 +24,33 @@ func testWrite(x *fixture) {
 	x.create("")
 	c, session := x.connect("somebody", room.ReadWrite)
 	defer session.Leave()
-	if n := x.write(`[{"a/B":{"_exists":true,"x":1}},{"a/B":{"y":2}}]`); n != 1 {
-		x.Errorf("timestamp %d", n)
-	}
-	c.awaitFrame(x, `"clientId":"server","documentPatches":[{"a/B":{"_exists":true,"x":1}},{"a/B":{"y":2}}],"timestamp":1`)
+	first := x.write(`[{"a/B":{"_exists":true,"x":1}},{"a/B":{"y":2}}]`) // 1, or from the clock
+	second, third := first+1, first+2
+	c.awaitFrame(x, fmt.Sprintf(`"clientId":"server","documentPatches":[{"a/B":{"_exists":true,"x":1}},{"a/B":{"y":2}}],"timestamp":%d`, first))
 	session.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"a/B":{"x":3}}]}`))
-	c.awaitFrame(x, `"messageId":"m","timestamp":2`)
+	c.awaitFrame(x, fmt.Sprintf(`"messageId":"m","timestamp":%d`, second))
 	x.is(x.state(), `{"a/B":{"_exists":true,"x":3,"y":2}}`)
-	one := int64(1)
-	_, err := x.host().Write(x.ctx, x.room, room.Write{Patches: json.RawMessage(`[{"a/B":{"x":4}}]`), If: &one})
+	_, err := x.host().Write(x.ctx, x.room, room.Write{Patches: json.RawMessage(`[{"a/B":{"x":4}}]`), If: &first})
 	x.fails(err, room.ErrChanged)
-	two := int64(2)
-	n, err := x.host().Write(x.ctx, x.room, room.Write{Patches: json.RawMessage(`[{"a/B":{"x":4}}]`), If: &two, Client: "a \"robot\""})
+	n, err := x.host().Write(x.ctx, x.room, room.Write{Patches: json.RawMessage(`[{"a/B":{"x":4}}]`), If: &second, Client: "a \"robot\""})
 	x.must(err)
-	if n != 3 {
+	if n != third {
 		x.Errorf("timestamp %d", n)
 	}
-	_, err = x.host().Write(x.ctx, x.room, room.Write{Patches: json.RawMessage(`[{"a/B":{"x":5}}]`), If: &two, Keys: []string{"c", "a/B"}})
+	_, err = x.host().Write(x.ctx, x.room, room.Write{Patches: json.RawMessage(`[{"a/B":{"x":5}}]`), If: &second, Keys: []string{"c", "a/B"}})
 	x.fails(err, room.ErrChanged)
-	c.awaitFrame(x, `"clientId":"a \"robot\"","documentPatches":[{"a/B":{"x":4}}],"timestamp":3`)
-	if n := x.write(`[]`); n != 3 {
+	c.awaitFrame(x, fmt.Sprintf(`"clientId":"a \"robot\"","documentPatches":[{"a/B":{"x":4}}],"timestamp":%d`, third))
+	if n := x.write(`[]`); n != third {
 		x.Errorf("nothing has timestamp %d", n)
 	}
-	n, err = x.host().Write(x.ctx, x.room, room.Write{Patches: json.RawMessage(`[]`), If: &two, Keys: []string{"c"}})
+	n, err = x.host().Write(x.ctx, x.room, room.Write{Patches: json.RawMessage(`[]`), If: &second, Keys: []string{"c"}})
 	x.must(err)
-	if n != 3 {
+	if n != third {
 		x.Errorf("timestamp %d, though c has not changed", n)
 	}
 	info, err := x.host().Info(x.ctx, x.room)
 	x.must(err)
-	if info.ID != x.room || info.Timestamp != 3 || info.Keys != 1 || info.Sessions != 1 || info.Bytes <= 0 || info.LastChange == nil || time.Since(*info.LastChange) > time.Minute {
+	if info.ID != x.room || info.Timestamp != third || info.Keys != 1 || info.Sessions != 1 || info.Bytes <= 0 || info.LastChange == nil || time.Since(*info.LastChange) > time.Minute {
 		x.Errorf("%+v", info)
 	}
 }
@@ -83,10 +80,10 @@ func testKeyedWrites(x *fixture) {
 	w := room.Write{Patches: json.RawMessage(`[{"a":{"_exists":true,"n":1}}]`), Key: "k"}
 	first, err := x.host().Write(x.ctx, x.room, w)
 	x.must(err)
-	x.write(`[{"a":{"n":2}}]`)
+	second := x.write(`[{"a":{"n":2}}]`)
 	again, err := x.host().Write(x.ctx, x.room, w)
 	x.must(err)
-	if first != 1 || again != 1 {
+	if first != second-1 || again != first {
 		x.Errorf("timestamps %d and %d", first, again)
 	}
 	w.Patches = json.RawMessage(`[{"a":{"_exists":true,"n":3}}]`)
@@ -147,7 +144,7 @@ func testRestore(x *fixture) {
 	_, err = restorer.Restore(x.ctx, x.room, room.Restore{Document: to})
 	x.fails(err, room.ErrNoRoom)
 	x.create("")
-	x.write(`[{"same":{"_exists":true,"n":1},"other":{"_exists":true,"id":1285704473650888702,"y":2},"old":{"_exists":true},"SINGLETON/s":{"_exists":true}}]`)
+	first := x.write(`[{"same":{"_exists":true,"n":1},"other":{"_exists":true,"id":1285704473650888702,"y":2},"old":{"_exists":true},"SINGLETON/s":{"_exists":true}}]`)
 	c, session := x.connect("somebody", room.ReadWrite)
 	defer session.Leave()
 	restores := func(r room.Restore, want room.Restored) {
@@ -158,12 +155,12 @@ func testRestore(x *fixture) {
 			x.Errorf("%+v and %v, want %+v", got, err, want)
 		}
 	}
-	restores(room.Restore{DryRun: true, Key: "k"}, room.Restored{Timestamp: 1, Created: 1, Changed: 1, Deleted: 1})
+	restores(room.Restore{DryRun: true, Key: "k"}, room.Restored{Timestamp: first, Created: 1, Changed: 1, Deleted: 1})
 	for range 2 {
-		restores(room.Restore{Key: "k"}, room.Restored{Timestamp: 2, Created: 1, Changed: 1, Deleted: 1})
+		restores(room.Restore{Key: "k"}, room.Restored{Timestamp: first + 1, Created: 1, Changed: 1, Deleted: 1})
 	}
-	c.awaitFrame(x, `[{"old":{"_exists":false}},{"other":{"_exists":true,"id":1285704473650888701,"y":2},"new":{"_exists":true,"n":3}}],"timestamp":2`)
-	restores(room.Restore{}, room.Restored{Timestamp: 2})
+	c.awaitFrame(x, fmt.Sprintf(`[{"old":{"_exists":false}},{"other":{"_exists":true,"id":1285704473650888701,"y":2},"new":{"_exists":true,"n":3}}],"timestamp":%d`, first+1))
+	restores(room.Restore{}, room.Restored{Timestamp: first + 1})
 	x.is(x.state("SINGLETON/s"), `{"SINGLETON/s":{"_exists":true}}`)
 }
 

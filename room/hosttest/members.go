@@ -101,12 +101,12 @@ func testSessionMembers(x *fixture) {
 func testRoomMembers(x *fixture) {
 	_, s := x.connect("one", room.ReadWrite)
 	defer s.Leave()
-	x.write(`[{"a":{"_exists":true},"b":{"_exists":false}}]`)
+	timestamp := x.write(`[{"a":{"_exists":true},"b":{"_exists":false}}]`)
 	x.must(x.host().Ban(x.ctx, x.room, "bad", time.Hour, "spam"))
 	want, err := x.host().Info(x.ctx, x.room)
 	x.must(err)
 	x.filled(want, "Owner")
-	x.same(want, room.Info{ID: x.room, Timestamp: 1, Keys: 1, Sessions: 1, Bytes: want.Bytes, LastChange: want.LastChange, Owner: want.Owner})
+	x.same(want, room.Info{ID: x.room, Timestamp: timestamp, Keys: 1, Sessions: 1, Bytes: want.Bytes, LastChange: want.LastChange, Owner: want.Owner})
 	for _, host := range x.hosts {
 		info, err := host.Info(x.ctx, x.room)
 		x.must(err)

@@ -161,12 +161,11 @@ func testObserver(x *fixture) {
 
 func testList(x *fixture) {
 	const rooms = 25
-	names := map[string]bool{}
+	timestamps := map[string]int64{}
 	for n := range rooms {
 		x.room = fmt.Sprintf("list/%02d é", n)
-		names[x.room] = true
 		x.create("")
-		x.write(`[{"a":{"_exists":true}}]`)
+		timestamps[x.room] = x.write(`[{"a":{"_exists":true}}]`)
 	}
 	x.must(x.host().Delete(x.ctx, "list/07 é", time.Hour))
 	after, pages := "", 0
@@ -177,19 +176,19 @@ func testList(x *fixture) {
 		list, more, err = x.host().List(x.ctx, room.ListOptions{Prefix: "list/", After: after, Limit: 10})
 		x.must(err)
 		for _, info := range list {
-			if info.ID <= last || !names[info.ID] || info.Timestamp != 1 || info.Keys != 1 || info.LastChange == nil {
+			if info.ID <= last || info.Timestamp == 0 || info.Timestamp != timestamps[info.ID] || info.Keys != 1 || info.LastChange == nil {
 				x.Errorf("%+v after %q", info, last)
 			}
 			last = info.ID
-			delete(names, info.ID)
+			delete(timestamps, info.ID)
 		}
 		if len(list) > 10 || len(list) == 0 {
 			x.Fatalf("%d rooms", len(list))
 		}
 		after = last
 	}
-	if len(names) != 1 || !names["list/07 é"] || pages != 3 {
-		x.Errorf("missing are %v; there were %d pages", names, pages)
+	if len(timestamps) != 1 || timestamps["list/07 é"] == 0 || pages != 3 {
+		x.Errorf("missing are %v; there were %d pages", timestamps, pages)
 	}
 }
 

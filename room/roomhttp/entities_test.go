@@ -109,10 +109,12 @@ func TestSearchWarnsOfNamesThatTheSchemaLacks(t *testing.T) {
 func TestEntitiesOfAnEarlierMoment(t *testing.T) {
 	x := startPast(t)
 	x.create("r2")
-	x.do("PATCH", "/v1/rooms/r2/document", `{"documentPatches":[{"a/N":{"_exists":true,"x":1}}]}`).is(200, `{"timestamp":1}`)
-	x.do("DELETE", "/v1/rooms/r2/entities/a", "").is(200, `{"timestamp":2}`)
-	x.get("/v1/rooms/r2/entities/a?at=1").is(200, `{"id":"a","components":{"N":{"x":1}}}`)
-	x.get("/v1/rooms/r2/entities?at=2").is(200, `{"timestamp":2,"items":[],"next":null}`)
+	var first struct{ Timestamp int64 }
+	x.do("PATCH", "/v1/rooms/r2/document", `{"documentPatches":[{"a/N":{"_exists":true,"x":1}}]}`).decode(&first)
+	second := first.Timestamp + 1
+	x.do("DELETE", "/v1/rooms/r2/entities/a", "").is(200, fmt.Sprintf(`{"timestamp":%d}`, second))
+	x.get(fmt.Sprint("/v1/rooms/r2/entities/a?at=", first.Timestamp)).is(200, `{"id":"a","components":{"N":{"x":1}}}`)
+	x.get(fmt.Sprint("/v1/rooms/r2/entities?at=", second)).is(200, fmt.Sprintf(`{"timestamp":%d,"items":[],"next":null}`, second))
 }
 
 func TestEntityIsDeletedWhole(t *testing.T) {

@@ -129,7 +129,7 @@ func TestReadEarlierMoments(t *testing.T) {
 		p.getf("changes?since=%v&until=%d", at, p.bob).is(200,
 			fmt.Sprintf(`{"since":%d,"timestamp":%d,"sinceTime":"*","time":"*","documentPatches":[{"a/N":{"_exists":false},"b/N":{"x":2}}]}`, p.ada, p.bob))
 	}
-	p.getf("document?at=%d&keys=b/N", p.bob).is(200, `{"timestamp":"*","state":{"b/N":{"_exists":true,"x":2}},"timestamps":"*"}`)
+	p.getf("document?at=%d&keys=b/N", p.bob).is(200, `{"timestamp":"*","state":{"b/N":{"_exists":true,"x":2}},"timestamps":"*","forgotten":"*"}`)
 	at := fmt.Sprint("/v1/rooms/r/document?at=", p.ada)
 	p.get(at, "If-None-Match", etag(p.ada)).is(304, "")
 	p.get(at, "If-Match", etag(p.eve)).refused(412, "")

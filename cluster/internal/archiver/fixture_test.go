@@ -228,7 +228,7 @@ func (s *testBackends) start(name string, changes ...func(*archiver.Config)) *no
 
 func (s *testBackends) claim(owner string) checkpoint.Fence {
 	seen, _ := s.redis.HGet(s.ctx, keys.Own(partition), "epoch").Uint64()
-	s.check(schema.ClaimScript.Run(s.ctx, s.redis, keys.Fence(partition), seen, owner, 0, false, false).Err())
+	s.check(schema.ClaimScript.Run(s.ctx, s.redis, keys.Fence(partition), seen, owner, 0, false).Err())
 	return checkpoint.Fence{Partition: partition, Epoch: seen + 1, Owner: owner, Chain: new(checkpoint.Chain)}
 }
 

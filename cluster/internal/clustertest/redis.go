@@ -18,7 +18,7 @@ import (
 func StartRealRedis(t *testing.T, args ...string) (addr string) {
 	t.Helper()
 	addr = FreeAddr(t)
-	t.Cleanup(redistest.Start(t, addr, t.TempDir(), args...).Kill)
+	t.Cleanup(redistest.Start(t, addr, t.TempDir(), append([]string{"--appendonly", "yes"}, args...)...).Kill)
 	return addr
 }
 

@@ -115,3 +115,13 @@ func Unreadable(ctx context.Context, client redis.UniversalClient, prefix string
 	}
 	return left, nil
 }
+
+// IsEmpty reports whether no release has used a prefix.
+func IsEmpty(ctx context.Context, client redis.UniversalClient, prefix string) (bool, error) {
+	found, err := client.Exists(ctx, schema.Keys{Prefix: prefix}.Cfg()).Result()
+	if err != nil || found > 0 {
+		return false, err
+	}
+	state, err := Inspect(ctx, client, prefix)
+	return err == nil && state == Current, err
+}

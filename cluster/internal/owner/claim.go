@@ -108,7 +108,7 @@ func (o *Ownership) claimBatch(ctx context.Context, candidates []claimCandidate)
 	evals := make([]*redis.Cmd, len(candidates))
 	for at, c := range candidates {
 		n := c.partition
-		evals[at] = schema.ClaimScript.Eval(ctx, pipe, []string{k.Own(n), k.Meta(n), k.Log(n), k.Base(n)}, c.seenEpoch, o.env.ID, now, c.ownerDead, o.config.Archiver != nil,
+		evals[at] = schema.ClaimScript.Eval(ctx, pipe, []string{k.Own(n), k.Meta(n), k.Log(n), k.Base(n)}, c.seenEpoch, o.env.ID, now, c.ownerDead,
 			c.restarted && o.config.Archiver.UsesAppStorage())
 	}
 	_, _ = pipe.Exec(ctx) // each has its own error

@@ -134,7 +134,7 @@
   labels:
     severity: critical
   annotations:
-    summary: 'The write-ahead log cannot be written, so edits wait or a crash would lose some.'
+    summary: 'Edits wait, because the disk is full or the write-ahead log cannot be written.'
     runbook_url: '{{ .runbook }}#weftwalfailing'
 - alert: WeftClientsRefused
   expr: sum by (namespace, reason) (rate(weft_upgrades_refused_total{reason=~"overloaded|authorizer_down", {{ .ours }} }[5m])) > 0.1

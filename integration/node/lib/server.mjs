@@ -109,7 +109,7 @@ export class Server {
           'serve',
           ...['--listen', `127.0.0.1:${node.port}`, '--admin-listen', `127.0.0.1:${node.adminPort}`, '--save-interval', '100ms'],
           ...(shared
-            ? ['--redis-url', shared, '--redis-prefix', this.prefix, '--node-name', node.name, '--gossip-listen', node.gossip, '--peer-listen', '127.0.0.1:0', '--join', this.nodes.map((n) => n.gossip).join(',')]
+            ? ['--redis-url', shared, '--redis-volatile', '--redis-prefix', this.prefix, '--node-name', node.name, '--gossip-listen', node.gossip, '--peer-listen', '127.0.0.1:0', '--join', this.nodes.map((n) => n.gossip).join(',')]
             : ['--store', 'file', '--data-dir', this.dir]),
           ...this.args,
         ]

@@ -1,7 +1,7 @@
 -- Makes a node the owner of a partition, if the epoch is still the one that the node saw.
 -- KEYS: own, meta, log, base.
--- ARGV: the epoch seen, incarnation, time in µs, 1 if the previous owner is dead, 1 if the node has
--- an archive, 1 if a single node may have changed that archive since the previous owner.
+-- ARGV: the epoch seen, incarnation, time in µs, 1 if the previous owner is dead, 1 if a single node
+-- may have changed the archive since the previous owner.
 -- Returns the new epoch, the position up to which the previous owner sent all outputs (if it
 -- released), the fields and values of base, and the rooms in use just before the release. Returns
 -- nil if the epoch has changed.
@@ -35,10 +35,10 @@ end
 -- first write on; see replog.Void.
 local base = redis.call('HMGET', KEYS[4], 'restoring', 'voids')
 local lost = base[1] or string.match(redis.call('HGET', KEYS[2], 'unchecked') or '', '%S+')
-if fresh and ARGV[5] == '1' then
+if fresh then
   lost = '0-0' -- an earlier Redis may have had these rooms
 end
-if lost or ARGV[6] == '1' then
+if lost or ARGV[5] == '1' then
   local time = redis.call('TIME')
   local now = time[1] * 1000 + math.floor(time[2] / 1000)
   local after = now + 2 -- any timestamp that it issued
@@ -47,7 +47,7 @@ if lost or ARGV[6] == '1' then
   redis.call('HDEL', KEYS[4], 'restoring')
   redis.call('HSET', KEYS[2], 'unchecked', '')
 end
-if ARGV[6] == '1' then
+if ARGV[5] == '1' then
   redis.call('HDEL', KEYS[4], 'compared') -- see archive/adopt.lua
 end
 local cut, recent = '', ''

@@ -237,7 +237,7 @@ func StartRedis(t *testing.T, args ...string) (url string) {
 // StartRedisAt is [StartRedis] at a given loopback address.
 func StartRedisAt(t *testing.T, address string, args ...string) (url string) {
 	t.Helper()
-	t.Cleanup(redistest.Start(t, address, t.TempDir(), args...).Kill)
+	t.Cleanup(redistest.Start(t, address, t.TempDir(), append([]string{"--appendonly", "yes"}, args...)...).Kill)
 	return "redis://" + address
 }
 

@@ -231,7 +231,7 @@ func TestOverlappingDeploy(t *testing.T) {
 
 func TestFailingArchiveIsReported(t *testing.T) {
 	dir, url := newArchive(t)
-	s := weft.Start(t, clitest.WithSecret, "--archive-url", url, "--archive-interval", "10ms", "--shutdown-timeout", "200ms")
+	s := weft.Start(t, clitest.WithSecret, "--archive-url", url, "--wal", t.TempDir(), "--archive-interval", "10ms", "--shutdown-timeout", "200ms")
 	s.Join(t, "r")
 	must(t, os.Rename(dir, dir+".away"))
 	note(t, s, "r", "x")

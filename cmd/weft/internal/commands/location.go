@@ -463,6 +463,7 @@ func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (to transfer.De
 		}
 	}
 	c.OnWait = onWait
+	c.RedisVolatile = true // only a node refuses a Redis for that
 	c.Redis, c.NodeName, c.GossipListen, c.PeerListen = p.redis, commandNode, "127.0.0.1:0", "127.0.0.1:0"
 	c.Limits, c.RoomIdleTimeout, c.Rules = unlimited(), evictAfter, p.rules
 	node, err := cluster.Join(starting, c)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
 )
@@ -65,7 +66,7 @@ func TestCrashedFolderArchive(t *testing.T) {
 	t.Parallel()
 	dir := crashedFolder(t, "--archive-url", "--archive-interval", "1h")
 	exportsLoggedRoom(t, "--archive-url", dir)
-	exportsLoggedRoom(t, "--archive-url", dir, "--at", "1", "board")
+	exportsLoggedRoom(t, "--archive-url", dir, "--at", time.Now().UTC().Format(time.RFC3339Nano), "board")
 	contains(t, exits(t, 0, "archive", "verify", "--archive-url", dir), "rooms: 2")
 	contains(t, exits(t, 1, "import", roomFile(t, "board", "other"), "--archive-url", dir, "--dry-run"), "already exists")
 	t.Run("a cluster takes it over", func(t *testing.T) {

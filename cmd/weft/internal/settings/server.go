@@ -108,9 +108,9 @@ func (o *Server) Table() Table {
 			{Name: "store", Kind: Choice(&o.Store, StoreFile, StoreMemory), Default: StoreFile, Only: OneNode,
 				Usage: "where rooms are stored; memory loses them when weft exits"},
 			{Name: "data-dir", Kind: NonEmpty(&o.DataDir, "FOLDER"), Default: "./data", Only: OneNode,
-				Usage: "folder of the file store, created if missing"},
+				Usage: "folder of the file store, and of the write-ahead log if the archive is a bucket; created if missing"},
 			{Name: "wal", Kind: trimmed(&o.wal, "PLACE", parseWAL), Default: walAuto, Only: OneNode,
-				Usage: "where one node keeps its write-ahead log, with which a crash loses no acknowledged edit: auto (in the data folder or a folder archive; other archives then have no log), a folder's path, postgres (a table in the archive's database), or off"},
+				Usage: "where one node keeps its write-ahead log, with which a crash loses no acknowledged edit: auto (in a folder archive or a Postgres archive, and otherwise in the data folder), a folder's path, postgres (a table in the archive's database), or off"},
 			{Name: "save-interval", Kind: Duration(&o.Rooms.SaveInterval, minDuration), Default: "2s",
 				Usage: "how long after a change a room is saved. If it is not set, a node with a write-ahead log waits a minute. In a cluster, where an edit is in Redis before it is acknowledged, how often changed rooms are considered for a checkpoint"},
 			{Name: "deleted-room-ttl", Kind: Duration(&o.DeletedRoomTTL, minDuration), Default: "24h",
@@ -140,6 +140,8 @@ func (o *Server) Table() Table {
 			{Name: "redis-tls-skip-verify", Kind: Switch(&o.redisCert.SkipVerify), Default: "false", Only: InCluster, Usage: RedisSkipVerifyUsage},
 			{Name: "redis-max-connections", Kind: Count(&shared.MaxRedisConnections, 0), Default: "0", Only: InCluster, Field: "cluster.Config.MaxRedisConnections",
 				Usage: "maximum connections from this node to each Redis server, at least 9; 0 means 14, or 9 if Redis allows at most 100 clients"},
+			{Name: "redis-volatile", Kind: Switch(&shared.RedisVolatile), Default: "false", Only: InCluster,
+				Usage: "allow a new cluster without an archive in a Redis that has appendonly no and no replica; a power cut then loses the rooms"},
 			{Name: "redis-prefix", Kind: NonEmpty(&shared.Prefix, "TEXT"), Default: "weft:", Only: InCluster, Field: "cluster.Config.Prefix",
 				Usage: "prefix of all keys in Redis; clusters with different prefixes can share a Redis"},
 			{Name: "cluster-id", Kind: Text(&shared.ClusterID, "TEXT"), Only: InCluster, Field: "cluster.Config.ClusterID",
@@ -285,6 +287,7 @@ func (o *Server) finish() {
 	if o.Archived() {
 		o.Rooms.SaveInterval = o.Cluster.ArchiveInterval
 	}
+	o.Cluster.RedisVolatile = o.Cluster.RedisVolatile || o.Dev
 	o.Cluster.RoomIdleTimeout = o.Rooms.IdleTimeout
 	o.Cluster.Limits = o.Rooms.Limits
 	o.Cluster.NoticeInterval = o.Rooms.NoticeInterval

@@ -2,9 +2,11 @@ package settings
 
 import (
 	"errors"
+	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
 )
 
@@ -41,13 +43,19 @@ func (a *Archive) scheme() string {
 
 // chooseWAL sets a single node's write-ahead log, and the save interval that goes with it.
 func (o *Server) chooseWAL(t Table) error {
+	scheme := o.Archive.scheme()
+	isPostgres := strings.HasPrefix(scheme, walPostgres)
+	isBucket := scheme != "file" && !isPostgres
 	switch setting := t.find("wal"); {
-	case o.Shared(), o.wal == walOff, o.wal == walAuto && (o.Store == StoreMemory || o.Archive.scheme() != "file"):
+	case o.Shared(), o.wal == walOff, o.wal == walAuto && o.Store == StoreMemory:
 		return nil
 	case o.Store == StoreMemory:
 		return setting.Invalid("has no effect with --store memory, which keeps no room")
-	case o.wal == walPostgres && !strings.HasPrefix(o.Archive.scheme(), walPostgres):
+	case o.wal == walPostgres && !isPostgres:
 		return setting.Invalid("can be postgres only with an archive-url that begins with postgres://; for other storage, name a folder")
+	case o.wal == walAuto && isBucket: // nobody has said that the data folder outlasts its container
+		o.Rooms.WAL = filepath.Join(o.DataDir, wal.BesideStorage)
+		o.Rooms.EphemeralWAL = true
 	case o.wal == walAuto, o.wal == walPostgres:
 		o.Rooms.WAL = room.WALInStorage
 	default:

@@ -2,19 +2,21 @@ package settings
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 )
 
 func TestWAL(t *testing.T) {
 	for flags, want := range map[string]string{
-		"":                                  `":storage" 1m0s`,
-		"--save-interval 2s":                `":storage" 2s`,
-		"--wal OFF":                         `"" 2s`,
-		"--store memory":                    `"" 2s`,
-		"--archive-url ./archive":           `":storage" 10s`,
-		"--archive-url postgres://db/weft":  `"" 10s`,
-		"--archive-url gs://b/p --wal /wal": `"/wal" 10s`,
+		"":                                    `":storage" 1m0s`,
+		"--save-interval 2s":                  `":storage" 2s`,
+		"--wal OFF":                           `"" 2s`,
+		"--store memory":                      `"" 2s`,
+		"--archive-url ./archive":             `":storage" 10s`,
+		"--archive-url postgres://db/weft":    `":storage" 10s`,
+		"--archive-url gs://b/p --data-dir d": fmt.Sprintf("%q 10s ephemeral", filepath.Join("d", "wal")),
+		"--archive-url gs://b/p --wal /wal":   `"/wal" 10s`,
 		"--archive-url postgresql://db/weft --wal postgres": `":storage" 10s`,
 		"--wal postgres":                    "only with an archive-url",
 		"--wal true":                        "such as ./wal",
@@ -26,7 +28,10 @@ func TestWAL(t *testing.T) {
 		if got == "[]" {
 			got = fmt.Sprintf("%q %v", o.Rooms.WAL, o.Rooms.SaveInterval)
 		}
-		if !strings.Contains(got, want) {
+		if o.Rooms.EphemeralWAL {
+			got += " ephemeral"
+		}
+		if !strings.Contains(got, want) || strings.HasSuffix(got, "ephemeral") && got != want {
 			t.Errorf("%s: got %s, want %s", flags, got, want)
 		}
 	}

@@ -129,7 +129,7 @@ export class ProcessSite extends Site {
     if (this.mode.site === 'binary') return [...addresses, '--data-dir', this.store, '--wal', this.wal || 'off', '--save-interval', '1h']
     return [
       ...addresses,
-      ...['--redis-url', `redis://${loopback(this.#redisPort)}`, '--node-name', `node-${i}`, '--cluster-id', 'judge', '--peer-listen', loopback(peer)],
+      ...['--redis-url', `redis://${loopback(this.#redisPort)}`, '--redis-volatile', '--node-name', `node-${i}`, '--cluster-id', 'judge', '--peer-listen', loopback(peer)],
       ...['--gossip-listen', loopback(gossip), '--gossip-advertise', loopback(gossip), '--join', this.nodes.map((node) => loopback(node.ports.gossip)).join()],
       ...(this.mode.archive ? ['--archive-url', this.#archiveURL, '--archive-interval', '2s', '--cold-after', '1s', '--room-idle-timeout', '1s'] : []),
     ]
