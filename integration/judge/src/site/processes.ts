@@ -18,7 +18,7 @@ import type { Answer, Link, Listener } from './site'
 import { eventually, defaultTimeout, until } from './wait'
 
 /** The ring depends only on the nodes' names. */
-const [partitions, firstShare] = [271, 103]
+const [partitions, firstShare] = [271, 128]
 /** Reads the log position up to which the partition of the room "board" is saved. Other fields of that key change before a save has ended. */
 const readPosition = 'HGET weft:{p114}:base position'
 const loopback = (port: number) => `127.0.0.1:${port}`
