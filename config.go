@@ -26,7 +26,7 @@ type Config struct {
 	// reason that was given to Deny.
 	Authorize func(ctx context.Context, r Request) (Grant, error)
 	// AllowedOrigins lists the origins of the pages that may connect, such as https://app.example.com or
-	// https://*.example.com. Empty allows any. Set it if Authorize reads cookies.
+	// https://*.example.com. Empty allows any, but Authorize then gets no cookies from another origin.
 	AllowedOrigins []string
 
 	// Storage keeps the rooms: the application's own type, or an [*archive.Archive], which also keeps their history and
@@ -104,7 +104,7 @@ type Settings struct {
 //	SessionID     string
 //	Refresh       bool          // an open socket has sent a new token
 //	Handshake     *http.Request // the page's request, without body and token; at a refresh, that of the connect
-//	Request       *http.Request // nil at a refresh, so prefer Handshake. Its URL has the token: do not log it
+//	Request       *http.Request // nil at a refresh, so prefer Handshake. Its URL or headers have the token: do not log it
 //	Address       netip.Addr    // the page's, or zero
 type Request = authz.Info
 
