@@ -152,7 +152,7 @@ func (c *client) receive(text []byte) {
 		c.trace("a client has sent a message", session, "bytes", len(text))
 	}
 	if c.module && string(text) == modulePing {
-		c.greeting.Send(modulePong())
+		c.greeting.Send(frameOf(modulePong))
 		return
 	}
 	c.greeting.noteReconnect(text)

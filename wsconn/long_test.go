@@ -110,7 +110,7 @@ func TestModuleIsNotifiedWhileItsLongMessageArrives(t *testing.T) {
 		wire := frame(ws.OpText, true, text)
 		for piece := range slices.Chunk(wire[:90_000], 10_000) {
 			c.raw(piece)
-			c.expect(`{"type":"pong"}`)
+			c.expect(`{"type":"pong","receiving":true}`)
 		}
 		c.raw(wire[90_000:])
 		g.expect(t, text)

@@ -15,21 +15,23 @@ import (
 
 const (
 	modulePing = `{"type":"ping"}`
+	modulePong = `{"type":"pong"}`
+	// progressPong differs from an answer to a ping, so that the module can tell a slow upload from a room that does not answer.
+	progressPong = `{"type":"pong","receiving":true}`
 	// codeRefused closes a socket that was upgraded only to say why it is refused.
 	codeRefused = 4000
 	// refusalLinger is the time for the page to read that close. A connection that is closed with unread input is reset.
 	refusalLinger = 500 * time.Millisecond
 )
 
-func modulePong() protocol.Frame {
-	const text = `{"type":"pong"}`
+func frameOf(text string) protocol.Frame {
 	return protocol.Seal(append(protocol.Begin(len(text)), text...))
 }
 
 // confirmProgress tells the module that its long message is arriving, since the module's own ping waits behind that message.
 func (c *conn) confirmProgress(now int64) {
 	if c.client.module && c.partial.Load() > 0 && time.Duration(now-c.lastRead.Load()) <= 2*idleAfter {
-		c.Send(modulePong())
+		c.Send(frameOf(progressPong))
 	}
 }
 

@@ -70,3 +70,73 @@ for (const [fault, answer] of [['fails', () => Promise.reject(new Error('down'))
     assert.ok(tab.sockets.at(-1)!.at < 200_000, 'an expired token was used')
   })
 }
+
+type Tab = Awaited<ReturnType<typeof openTab>>
+
+/** Lets seconds pass, in each of which the tab hears some messages. It returns the first second after which the tab is stalled. */
+async function stallsAfter(tab: Tab, seconds: number, ...messages: object[]) {
+  for (let second = 1; second <= seconds; second++) {
+    await pass(1000)
+    for (const message of messages) tab.hear(message)
+    if (tab.client.state.stalled) return second
+  }
+}
+
+const pong = { type: 'pong' }
+const broadcast = { type: 'patch', clientId: 'bob', documentPatches: [{ 'title/Note': { text: 'of bob' } }], timestamp: 2 }
+
+await test('an edit without an ack for ten seconds is stalled, whatever else arrives, until the ack', async () => {
+  const tab = await joinedTab()
+  assert.equal(await stallsAfter(tab, 30, pong), undefined)
+  await tab.set('title/Note', { x: 5 })
+  const { messageId } = tab.sent.at(-1)!
+  assert.equal(await stallsAfter(tab, 30, pong, broadcast, { type: 'ack', messageId: 'p1', timestamp: 2 }, { type: 'clientCount', count: 2 }), 10)
+  assert.deepEqual([tab.client.state.status, tab.client.state.persistent], ['saving', true])
+  tab.hear({ type: 'ack', messageId, timestamp: 3 })
+  assert.deepEqual([tab.client.state.status, tab.client.state.stalled], ['saved', false])
+})
+
+await test('a join without an answer is stalled on each open socket, and a page without a socket is not', async () => {
+  const tab = await openTab()
+  tab.fire('open')
+  await pass(9900)
+  assert.equal(tab.client.state.stalled, false)
+  await pass(1000)
+  assert.deepEqual([tab.client.state.stalled, tab.sockets.length], [false, 2])
+  tab.fire('open')
+  assert.equal(tab.client.state.stalled, true)
+  tab.client.connection.stop()
+  await pass(60_000)
+  tab.client.connection.start()
+  await pass(0)
+  tab.fire('open')
+  assert.equal(await stallsAfter(tab, 30, pong), 10)
+  await tab.join()
+  assert.equal(tab.client.state.stalled, false)
+})
+
+await test('a server that answers each join, but falls silent after the edit, is stalled', async () => {
+  const tab = await joinedTab()
+  await tab.set('title/Note', { x: 5 })
+  await pass(5500)
+  assert.equal(tab.sockets.length, 2)
+  await tab.join({})
+  assert.equal(await stallsAfter(tab, 7), 5)
+})
+
+await test('a slow upload or download is stalled only once it makes no progress', async () => {
+  for (const progress of [{ ...pong, receiving: true }, broadcast, 'a part']) {
+    const tab = await joinedTab()
+    await tab.set('title/Note', { x: 5 })
+    if (typeof progress === 'object') {
+      assert.equal(await stallsAfter(tab, 60, progress), undefined)
+      assert.equal(await stallsAfter(tab, 60, pong), 10)
+      continue
+    }
+    tab.hear({ type: 'long', bytes: 100, deflated: false })
+    for (let n = 0; n < 60; n++) {
+      assert.equal(await stallsAfter(tab, 1), undefined)
+      tab.fire('message', { data: new ArrayBuffer(1) })
+    }
+  }
+})

@@ -4,7 +4,7 @@ import { beforeEach, test } from 'node:test'
 import { defineCanvasComponent } from '@woven-ecs/canvas-store'
 import { field } from '@woven-ecs/core'
 import { mapCaret } from '../../../npm/src/browser/merge'
-import { sendUnsent } from '../../../npm/src/browser/unsent'
+import { listUnsent, sendUnsent } from '../../../npm/src/browser/unsent'
 import { components, template } from './app'
 import { newBrowser, openTab, pass } from './browser/bench'
 import { clock } from './browser/clock'
@@ -293,6 +293,38 @@ await test('a logout merges the text of a board that is not open', async () => {
   tab.fire('open')
   for (const message of [{ type: 'session', canWrite: true }, { type: 'patch', clientId: '', documentPatches: [says('ONE two')] }, { type: 'synced' }]) tab.hear({ ...message, timestamp: 2 })
   assert.deepEqual(await tab.answer(), [says('ONE two!')])
+})
+
+for (const isOpen of [false, true]) {
+  await test(`words that lose a conflict at a logout are reported until a board has raised them (it is open: ${isOpen})`, async () => {
+    const browser = newBrowser()
+    const other = isOpen ? await editorTab(browser) : undefined
+    const tab = await editorTab(browser)
+    const { platform } = tab.client.persistence
+    const logOut = () => sendUnsent(platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: (room) => token(room, true, 'ada') })
+    tab.client.connection.stop()
+    await tab.type('one mine')
+    await tab.client.close()
+    const left = logOut()
+    await pass(0)
+    tab.fire('open')
+    for (const message of [{ type: 'session', canWrite: true }, { type: 'patch', clientId: '', documentPatches: [says('one theirs')] }, { type: 'synced' }]) tab.hear({ ...message, timestamp: 2 })
+    await tab.answer()
+    for (const result of [await left, await logOut()])
+      assert.deepEqual(result.map(({ room, problem, lostWords }) => [room, problem?.split(':')[0], lostWords?.map(({ rule, words }) => [rule, words])]), [['board', 'refused', [['conflict', 'one mine']]]])
+    const { events } = other ?? (await openTab({ build, browser }, { editor: null, user: 'ada' }))
+    await pass(4000)
+    assert.deepEqual([events.map(({ words }) => words), await listUnsent(platform, 'ada')], [['one mine'], []])
+  })
+}
+
+await test("a refusal of a text has the user's words once, and a refusal of something else has none", async () => {
+  const tab = await editorTab()
+  await tab.type('<p>one two mine</p>')
+  const refused = [{ key: 'n/text', field: 'fontSize', rule: 'role' }, { key: 'n/text', field: 'content', rule: 'role' }, { key: 'n/text', rule: 'role' }, { key: 'n/block', rule: 'role' }]
+  await tab.answer({ applied: [], refused })
+  await pass(0)
+  assert.deepEqual(tab.events.map(({ words }) => words), [undefined, 'one two mine', undefined, undefined])
 })
 
 await test("an undo takes back only the user's own words", async () => {

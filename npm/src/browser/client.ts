@@ -18,6 +18,7 @@ import { Presence } from './presence.js'
 import { schemaOf } from './schema.js'
 import { Session } from './session.js'
 import type { SessionInfo, Message } from './session.js'
+import { StallDetector } from './stall.js'
 import { Timer } from './timers.js'
 import type { Events, Options, Refusal, State } from './types.js'
 
@@ -39,6 +40,7 @@ export class Client {
   readonly persistence: Persistence
   readonly files: Files
   readonly pacer = new Pacer(() => this.update())
+  readonly stall = new StallDetector(() => this.update())
   rejectedResyncSize = Infinity
   hasJoined = false
   readonly #lifetime = new AbortController()
@@ -84,6 +86,7 @@ export class Client {
       {
         isConnected: () => !!this.#session,
         canSend: () => this.canSend,
+        onRefused: (refusals) => this.onRefused(refusals),
         onChange: () => this.update(),
       },
       previous?.persistence.predecessors,
@@ -99,12 +102,17 @@ export class Client {
         this.#tokenNamesUser = true
         return this.#identify(subject)
       },
-      onOpen: () => this.tryRun(() => (this.#session = new Session(this))),
+      onOpen: () => {
+        this.tryRun(() => (this.#session = new Session(this)))
+        this.update()
+      },
+      onPart: () => this.stall.onProgress(),
       onMessage: (text) => this.tryRun(() => this.#receive(JSON.parse(text) as Message)),
       probe: () => this.#session?.probe(),
       onClose: (code, text) => {
         this.tryRun(() => this.#session?.onClose(code, text))
         this.#session = this.#readySession = undefined
+        this.stall.onClose()
         this.pacer.reset()
         this.presence.clearOthers()
       },
@@ -291,6 +299,7 @@ export class Client {
     this.tryRun(() => this.send())
     this.persistence.scheduleSave()
     this.tryRun(() => this.files.update())
+    if (this.#session) this.stall.update(this.#session.isWaiting)
     const state = this.#currentState()
     if (!equal(state, this.state)) {
       this.state = state
@@ -310,8 +319,22 @@ export class Client {
     else if (!this.#readySession) status = 'connecting'
     const isOpeningStorage = this.persistence.isAvailable === undefined && !this.persistence.isStalled && status === 'connecting'
     const persistent = (this.storesEdits && !hasWaitingFiles) || (isOpeningStorage && !unsaved)
+    const stalled = this.stall.isStalled
     const sessions = link === 'joined' ? this.pacer.sessions : 0
-    return { status, loaded, reason, detail, progress, canWrite: canWrite && !reason, role, failing, unsaved, persistent, sessions }
+    return {
+      status,
+      loaded,
+      reason,
+      detail,
+      progress,
+      canWrite: canWrite && !reason,
+      role,
+      failing,
+      stalled,
+      unsaved,
+      persistent,
+      sessions,
+    }
   }
 
   on(type: string, listener: (event: never) => void): () => void {

@@ -15,6 +15,8 @@ export interface ConnectionOwner extends TokenSource {
   isSameSubject?(subject?: string): boolean
   onOpen(): void
   onMessage(text: string): void
+  /** A part of a long message has arrived. */
+  onPart?(): void
   /** Sends a message that the server must answer. */
   probe(): void
   onClose(code: number, text: string): void
@@ -262,14 +264,15 @@ export class Connection {
         this.owner.onOpen()
         this.#sendToken()
       },
-      onActivity: () => this.#onActivity(attempt),
+      onActivity: (isPart) => this.#onActivity(attempt, isPart),
       onMessage: (text) => this.owner.onMessage(text),
       onError: () => this.state !== 'joined' && this.#onAttemptEnded(attempt, closeCodes.dead),
       onClose: (code, reason) => this.#onAttemptEnded(attempt, code, reason),
     })
   }
 
-  #onActivity(attempt: Attempt): void {
+  #onActivity(attempt: Attempt, isPart: boolean): void {
+    if (isPart) this.owner.onPart?.()
     attempt.receivedAt = performance.now()
     this.#armTimer(attempt)
     this.#tokens.renewIfDue()

@@ -51,7 +51,7 @@ export function listUnsentWork(user?: string): Promise<UnsentWork[]> {
   return listUnsent(browserPlatform(), user)
 }
 
-/** Sends a user's unsent edits and uploads on all boards without opening them, and returns the boards whose work is still unsent. */
+/** Sends a user's unsent edits and uploads on all boards without opening them, and returns the boards with unsent work or lost words. */
 export function sendUnsentWork(options: SendOptions): Promise<UnsentWork[]> {
   return sendUnsent(browserPlatform(), options)
 }

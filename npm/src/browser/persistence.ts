@@ -11,6 +11,7 @@ import type { Platform } from './platform.js'
 import { applyTo } from './presence.js'
 import { Storage } from './storage.js'
 import { Timer, waitAtMost, backoff } from './timers.js'
+import type { Refusal } from './types.js'
 import { Watchdog } from './watchdog.js'
 
 /** In milliseconds. A storage that hangs delays the join by at most `readTimeout`, and is reopened after `callTimeout`. */
@@ -47,6 +48,7 @@ export class Persistence {
   #readChain = Promise.resolve()
   #loaded = false
   #suspended = false
+  #isClosing = false
   #closed = false
   /** Set once the pending edits need no other client to send them. */
   #editsAreSafe = false
@@ -64,7 +66,7 @@ export class Persistence {
     readonly platform: Platform,
     readonly room: string,
     readonly pending: Pending,
-    readonly page: { isConnected(): boolean; canSend(): boolean; onChange(): void },
+    readonly page: { isConnected(): boolean; canSend(): boolean; onRefused(refusals: Refusal[]): void; onChange(): void },
     /** By user, the store's previous `Persistence`, once it has stored what it could. All clients of a store share the map. */
     readonly predecessors = new Map<string, Promise<Persistence>>(),
   ) {
@@ -138,6 +140,7 @@ export class Persistence {
       this.pending.onChange(key)
     }
     this.#loaded = true
+    await this.#reportLostWords()
     // If this fails, the next board that is opened tries again.
     evictableCopies(disk, storage.prefix)
       .then((evictable) => evict(disk, evictable.slice(0, 1 - maxStoredCopies)))
@@ -187,7 +190,19 @@ export class Persistence {
   adopt(): Promise<void> {
     if (!this.platform.lock) return this.#readChain
     this.#schedule(this.#timers.adoption, durations.adoptionInterval, () => this.adopt())
-    return this.#enqueueRead(() => (this.page.canSend() && !this.isStalled ? this.#availableStorage?.adopt() : undefined))
+    return this.#enqueueRead(async () => {
+      if (!this.page.canSend() || this.isStalled) return
+      await this.#availableStorage?.adopt()
+      await this.#reportLostWords()
+    })
+  }
+
+  /** Reports the words that `sendUnsentWork` has kept. A page that is closing could not show them. */
+  async #reportLostWords(): Promise<void> {
+    await this.storage?.takeLostWords((refusals) => {
+      if (!this.#isClosing) this.page.onRefused(refusals)
+      return !this.#isClosing
+    })
   }
 
   /** Takes over the published client's unsent work. Its deltas need the room's document. */
@@ -253,6 +268,7 @@ export class Persistence {
   }
 
   async close(): Promise<void> {
+    this.#isClosing = true
     const closed = waitAtMost(durations.readTimeout, this.#closeStorage())
     if (this.user !== undefined)
       this.predecessors.set(

@@ -187,14 +187,31 @@ export function conflictOf(key: string, words: string): Refusal {
   return { key, field: textFieldOf(key)?.name, rule: 'conflict', problem: 'someone else has changed the same sentence', words }
 }
 
-/** Returns the words of an acknowledged edit that the room does not have. */
-export function lostWords(pending: Pending, edit: Edit): Refusal[] {
+/** Adds the user's words to the first refusal of each of the editor's texts. */
+export function withWords(edit: Edit, refusals: Refusal[]): Refusal[] {
+  if (!edit.fromEditor) return refusals
+  const reported = new Set<string>()
+  return refusals.map((refusal) => {
+    const field = textFieldOf(refusal.key)
+    const text = field && edit.patch[refusal.key]?.[field.name]
+    if (!field || typeof text !== 'string' || !refusesText(refusal, field) || reported.has(refusal.key)) return refusal
+    reported.add(refusal.key)
+    const words = stripMarkup(text, field)
+    return words ? { ...refusal, words } : refusal
+  })
+}
+
+const refusesText = ({ field }: Refusal, { name }: TextField) => !field || field === name
+
+/** Returns the words of an acknowledged edit that the room does not have, apart from the texts that it has `refused`. */
+export function lostWords(pending: Pending, edit: Edit, refused: Refusal[] = []): Refusal[] {
   const refusals: Refusal[] = []
   for (const [key, words] of Object.entries(edit.lost ?? {})) {
     refusals.push(conflictOf(key, words))
   }
   for (const { key, field, mine } of textChangesIn(edit)) {
     if (pending.confirmed.get(key) || pending.edits.some(({ patch }) => key in patch)) continue
+    if (refused.some((refusal) => refusal.key === key && refusesText(refusal, field))) continue
     const words = stripMarkup(mine, field)
     if (words) refusals.push({ key, field: field.name, rule: 'deleted', problem: 'someone else has deleted the shape', words })
   }

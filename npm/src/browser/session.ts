@@ -7,8 +7,9 @@ import type { Fields, Patch } from './patch.js'
 import { editIdOf } from './pending.js'
 import type { Edit, Pending } from './pending.js'
 import type { Presence } from './presence.js'
-import { dropUndoneChanges, dropMovesIntoDeletedFrames, lostWords, mergeTexts, rebaseTextsAfterAck } from './rebase.js'
+import { dropUndoneChanges, dropMovesIntoDeletedFrames, lostWords, mergeTexts, rebaseTextsAfterAck, withWords } from './rebase.js'
 import { migrate } from './schema.js'
+import type { StallDetector } from './stall.js'
 import { findCycle } from './world-writer.js'
 import { Turns, thisPage } from './turns.js'
 import type { Refusal } from './types.js'
@@ -37,6 +38,8 @@ export interface Message extends SessionInfo, Intervals {
   /** In an ack, the patches that the room has applied, if they are not the patches that were sent. */
   applied?: Patch[]
   refused?: Refusal[]
+  /** In a pong, whether it reports that a long message of the page is arriving. */
+  receiving?: boolean
 }
 
 export interface SessionOwner {
@@ -45,6 +48,7 @@ export interface SessionOwner {
   readonly presence: Presence
   /** Whether the pending edits outlast the tab. */
   readonly storesEdits: boolean
+  readonly stall?: StallDetector
   /** The size of the last resync response that the server has rejected as too long. */
   rejectedResyncSize: number
   /** Called after the whole confirmed state has been fetched again. */
@@ -94,8 +98,27 @@ export class Session {
     else this.#requestChanges(this.owner.pending.confirmed.timestamp)
   }
 
+  /** Whether the page waits for the answer to its join, or to an edit. */
+  get isWaiting(): boolean {
+    return !this.live || this.#awaitsAck
+  }
+
+  get #awaitsAck(): boolean {
+    return this.owner.pending.edits.some(({ sentAt }) => sentAt !== undefined)
+  }
+
+  #noteProgress({ type, messageId, receiving, documentPatches }: Message): void {
+    const { stall } = this.owner
+    // A server that cannot save may still answer each new join, which brings an edit no nearer to its ack.
+    const answersJoin = !this.live && ['session', 'resync', 'synced'].includes(type) && !this.#awaitsAck
+    if (answersJoin || receiving || (type === 'ack' && this.#inFlight.has(messageId))) stall?.onProgress()
+    else if (type === 'pong') stall?.onPong()
+    else if (documentPatches && this.live) stall?.onBroadcast()
+  }
+
   receive(m: Message): void {
     const { pending, presence, connection } = this.owner
+    this.#noteProgress(m)
     if (m.ephemeralPatches) presence.receive(m.ephemeralPatches)
     if (m.documentPatches && this.live) {
       this.#turns.onWrite(m.documentPatches, m.clientId)
@@ -223,9 +246,9 @@ export class Session {
     if (this.live) pending.confirmed.apply(applied ?? sent.patches, timestamp)
     pending.remove(sent.edit)
     if (this.live) rebaseTextsAfterAck(pending, sent.edit, sent.patches[0]!, this.#turns.validText)
-    if (refused) this.owner.onRefused(refused)
+    if (refused) this.owner.onRefused(withWords(sent.edit, refused))
     const wasStoredBefore = sent.isResend && applied?.length === 0 && !refused
-    if (!wasStoredBefore) this.owner.onRefused(lostWords(pending, sent.edit))
+    if (!wasStoredBefore) this.owner.onRefused(lostWords(pending, sent.edit, refused))
   }
 
   get unsent(): Unsent | undefined {
@@ -339,6 +362,7 @@ export class Session {
 
   #rejectEdit(edit: Edit, rule: string, problem?: string): void {
     this.owner.pending.remove(edit)
-    this.owner.onRefused(Object.keys(edit.patch).map((key) => ({ key, rule, problem })))
+    const refusals = Object.keys(edit.patch).map((key) => ({ key, rule, problem }))
+    this.owner.onRefused(rule === 'erased' ? refusals : withWords(edit, refusals))
   }
 }

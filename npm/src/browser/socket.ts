@@ -5,7 +5,7 @@ import type { Platform } from './platform.js'
 export interface MessageSocketOwner {
   onOpen(): void
   /** Something has arrived, if only a part of a message. */
-  onActivity(): void
+  onActivity(isPart: boolean): void
   onMessage(text: string): void
   onError(): void
   onClose(code: number, reason: string): void
@@ -77,7 +77,7 @@ export class MessageSocket {
       const { bytes, deflated } = JSON.parse(data) as { bytes: number; deflated: boolean }
       this.#partial = { bytes: new Uint8Array(bytes), received: 0, deflated }
     }
-    this.owner.onActivity()
+    this.owner.onActivity(false)
     if (!this.#partial) this.owner.onMessage(data)
   }
 
@@ -86,7 +86,7 @@ export class MessageSocket {
     if (!partial) return
     partial.bytes.set(part, partial.received)
     partial.received += part.length
-    this.owner.onActivity()
+    this.owner.onActivity(true)
     if (partial.received < partial.bytes.length) return
     if (partial.deflated) void this.#inflate(partial)
     else this.#complete(new TextDecoder().decode(partial.bytes))

@@ -1,6 +1,7 @@
 // One user's data of one room in the browser. The keys below USER/ROOM/ are:
 //
 //   edits/ID          a pending edit. It belongs to the tab that holds the lock named by its `tab`.
+//   lost/ID           words that the room has refused while the board was not open
 //   copy/head         the timestamp of the confirmed document, which all tabs share
 //   copy/parts/KEY    a component of that document
 //   used              the time at which that document was last opened or written
@@ -14,9 +15,19 @@ import { copyOf } from './patch.js'
 import type { Fields } from './patch.js'
 import { editIdOf } from './pending.js'
 import type { Edit, Pending } from './pending.js'
+import type { Refusal } from './types.js'
 
 export async function storedEdits(disk: Disk, prefix: string): Promise<Edit[]> {
   return (await disk.read(`${prefix}edits/`)).map(([, edit]) => edit as Edit)
+}
+
+export interface LostWords {
+  time: number
+  refusals: Refusal[]
+}
+
+export async function storedLostWords(disk: Disk, prefix: string): Promise<LostWords[]> {
+  return (await disk.read(`${prefix}lost/`)).map(([, lost]) => lost as LostWords)
 }
 
 export class Storage {
@@ -112,6 +123,18 @@ export class Storage {
     const found = new Set(edits.map(editIdOf))
     for (const [edit, old] of written) if (edit.number === old.number && !found.has(editIdOf(old))) edit.sentAt ??= edit.madeAt
     return edits.filter((edit) => edit.tab !== this.pending.tab && !this.#tabsOfNewerBuild.has(edit.tab) && !known.has(this.#keyOf(edit)))
+  }
+
+  /** Keeps refused words for the next tab that has the board open. */
+  saveLostWords(refusals: Refusal[]): Promise<void> {
+    return this.disk.write([[`${this.prefix}lost/${this.pending.tab}`, { time: Date.now(), refusals } satisfies LostWords]])
+  }
+
+  /** Offers the kept words to `report`, and deletes them if it returns true. */
+  async takeLostWords(report: (refusals: Refusal[]) => boolean): Promise<void> {
+    for (const [key, lost] of await this.disk.read(`${this.prefix}lost/`)) {
+      if (report((lost as LostWords).refusals)) await this.disk.write([[key]])
+    }
   }
 
   /** Releases the edits that were adopted from other tabs. */

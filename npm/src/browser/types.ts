@@ -56,7 +56,7 @@ export interface RoomFiles {
   url: (id: string) => Promise<string>
 }
 
-/** A board with edits or uploads that its room has not answered. */
+/** A board with edits or uploads that its room has not answered, or with words that it has not taken. */
 export interface UnsentWork {
   user: string
   /** It is empty if the browser's storage cannot be read, so that nobody knows which boards have work. */
@@ -65,6 +65,8 @@ export interface UnsentWork {
   editedAt: number
   /** Why the work could not be sent, in words. */
   problem?: string
+  /** The refusals with `words` that `sendUnsentWork` has met. The browser keeps them until the board is open, and raises them there as `refused`. */
+  lostWords?: Refusal[]
 }
 
 export interface State {
@@ -83,6 +85,8 @@ export interface State {
   readonly role?: string
   /** Whether the world is full, the editor's frames keep failing, or the module has had an exception, so that the screen may differ from the room. The status is then never `saved`. */
   readonly failing?: boolean
+  /** Whether the socket is open, but the server has answered neither the join nor an edit for ten seconds. A slow transfer is no stall. */
+  readonly stalled: boolean
   /** Whether edits or uploads wait for the room. */
   readonly unsaved: boolean
   /** Whether such edits outlast the tab. It is false if IndexedDB is missing, has failed or does not answer, if the user is unknown, or while dropped files wait for their turn. */
@@ -100,7 +104,7 @@ export interface Refusal {
   /** The name of one of the server's rules, or `readonly`, `limit`, `erased`, `version`, `filter`, `length`, `conflict` or `deleted`. */
   rule: string
   problem?: string
-  /** With the rules `conflict` and `deleted`, the user's words that the board does not have, as plain text. Show them for copying. It is empty if a deletion has lost a conflict. */
+  /** For a text of the editor, the user's words that the board does not have, as plain text. Show them for copying. It is empty if a deletion has lost a conflict. */
   words?: string
 }
 

@@ -26,6 +26,8 @@ export class UnsentWorkSender implements SessionOwner {
   readonly presence = new Presence(() => {})
   readonly storesEdits = true
   rejectedResyncSize = Infinity
+  /** The refusals that have the user's words. */
+  readonly lostWords: Refusal[] = []
   readonly #storage: Storage
   readonly #lifetime = new AbortController()
   #session?: Session
@@ -86,6 +88,7 @@ export class UnsentWorkSender implements SessionOwner {
     signal?.removeEventListener('abort', abort)
     this.#lifetime.abort()
     this.connection.stop('left')
+    if (this.lostWords.length > 0) await this.#storage.saveLostWords(this.lostWords) // before their edits are deleted
     await this.#storage.saveEdits()
     await this.#storage.saveCopy()
     return problem
@@ -162,6 +165,7 @@ export class UnsentWorkSender implements SessionOwner {
   }
 
   onRefused(refusals: Refusal[]): void {
+    this.lostWords.push(...refusals.filter(({ words }) => words))
     for (const refusal of refusals) queueMicrotask(() => this.options.onRefused?.(refusal, this.board.room))
   }
 }

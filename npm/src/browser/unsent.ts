@@ -6,13 +6,15 @@ import { isUnavailable } from './disk.js'
 import { storedUploads } from './files/outbox.js'
 import { validateAccess } from './connection.js'
 import type { Platform } from './platform.js'
-import { storedEdits } from './storage.js'
-import type { SendOptions, UnsentWork } from './types.js'
+import { storedEdits, storedLostWords } from './storage.js'
+import type { Refusal, SendOptions, UnsentWork } from './types.js'
 import { waitAtMost } from './timers.js'
 import { Watchdog } from './watchdog.js'
 
 /** In milliseconds. They are short because a user is waiting to log out, even if the storage hangs. */
 const timeouts = { save: 3000, call: 5000 }
+
+const refusedWords = "refused: the board has not taken some of the user's words; open it to see them"
 
 const openWatchedDisk = (platform: Platform) => new Watchdog(platform.disk(), timeouts.call).disk
 
@@ -47,7 +49,10 @@ async function storedWork(platform: Platform, onlyUser?: string): Promise<Unsent
   try {
     for (const { user, room, prefix } of await listBoards(disk, onlyUser === undefined ? keyPrefixOf() : keyPrefixOf(onlyUser))) {
       const work = [...(await storedEdits(disk, prefix)), ...(await storedUploads(disk, prefix))]
-      if (work.length > 0) found.push({ user, room, editedAt: lastChange(work) })
+      const lost = await storedLostWords(disk, prefix)
+      const lostWords = lost.flatMap(({ refusals }) => refusals)
+      if (work.length > 0) found.push({ user, room, editedAt: lastChange(work), ...(lost.length > 0 && { lostWords }) })
+      else if (lost.length > 0) found.push({ user, room, editedAt: lastChange(lost), problem: refusedWords, lostWords })
     }
   } finally {
     disk.close()
@@ -65,7 +70,9 @@ export async function listUnsent(platform: Platform, ofUser?: string): Promise<U
   const onlyUser = ofUser === undefined ? undefined : userIdOf('listUnsentWork', ofUser)
   const unsent = await storeOpenRooms(onlyUser)
   for (const work of await storedWork(platform, onlyUser).catch((error: Error | null) => unknownWork(error, onlyUser))) {
-    if (!unsent.some(({ user, room }) => user === work.user && room === work.room)) unsent.push(work)
+    const open = unsent.find(({ user, room }) => user === work.user && room === work.room)
+    if (!open) unsent.push(work)
+    else if (work.lostWords) open.lostWords = work.lostWords
   }
   return unsent.sort((a, b) => a.editedAt - b.editedAt)
 }
@@ -75,15 +82,21 @@ export async function sendUnsent(platform: Platform, options: SendOptions): Prom
   if (options.signal && !options.signal.addEventListener)
     throw new TypeError('weft: signal must be an AbortSignal, such as AbortSignal.timeout(30_000)')
   validateAccess('sendUnsentWork', options)
-  async function deliver({ room }: UnsentWork) {
+  async function deliver(room: string, lostWords: Refusal[]) {
     const disk = await openWatchedDisk(platform)
-    return new UnsentWorkSender(platform, disk, { user, room, prefix: keyPrefixOf(user, room) }, options).send().finally(() => disk.close())
+    const sender = new UnsentWorkSender(platform, disk, { user, room, prefix: keyPrefixOf(user, room) }, options)
+    return sender.send().finally(() => {
+      disk.close()
+      lostWords.push(...sender.lostWords)
+    })
   }
   const remaining: UnsentWork[] = []
   const found = await listUnsent(platform, user)
   for (const work of found) {
-    const problem = work.problem ?? (await deliver(work).catch((error: unknown) => `storage: ${String(error)}`))
-    if (problem) remaining.push({ ...work, problem })
+    const lostWords = [...(work.lostWords ?? [])]
+    const problem = work.problem ?? (await deliver(work.room, lostWords).catch((error: unknown) => `storage: ${String(error)}`))
+    if (lostWords.length > 0) remaining.push({ ...work, problem: problem ?? refusedWords, lostWords })
+    else if (problem) remaining.push({ ...work, problem })
   }
   for (const work of await listUnsent(platform, user)) {
     const isNew = !found.some(({ room, editedAt }) => room === work.room && editedAt >= work.editedAt)

@@ -11,9 +11,10 @@ import type { Session } from './session'
 import { noToken, readerToken } from './token'
 import { type Tool, type Tools, widths } from './tools'
 
-const said: Record<'synced' | 'saving' | 'connecting' | 'offline', [label: string, title: string]> = {
+const said: Record<'synced' | 'saving' | 'stalled' | 'connecting' | 'offline', [label: string, title: string]> = {
   synced: ['Synced', 'Everything is shared. Click to work offline.'],
   saving: ['Saving…', 'Your latest edits are on their way to the server.'],
+  stalled: ['Not saving', 'The server cannot save right now.'],
   connecting: ['Connecting', 'Reaching the server. Click to work offline.'],
   offline: ['Offline', 'Your edits are kept here and shared later.'],
 }
@@ -126,10 +127,14 @@ export class UI {
 
   private showLink(): void {
     const { link, refusal, deleted } = this.session
-    const shown = link.status === 'saved' ? 'synced' : link.status === 'closed' ? 'offline' : link.status
+    const status = link.status === 'saved' ? 'synced' : link.status === 'closed' ? 'offline' : link.status
+    const shown = link.stalled ? 'stalled' : status
     const [label, title] = said[shown]
     const then = shown !== 'offline' ? '' : this.session.wantsConnection ? ' Trying to reach the server.' : ' Click to connect again.'
-    const now = title + then + refusal + String(deleted)
+    const where = link.persistent ? 'What you draw stays in this browser.' : 'What you draw is only in this tab, so keep it open.'
+    const trouble = link.stalled ? title : refusal && isolated(refusal)
+    const message = deleted ? 'This room was deleted. If it is restored, the drawing comes back here.' : trouble && `${trouble} ${where}`
+    const now = title + then + message
     if (now === this.link) return
     this.link = now
     const badge = element('#badge')
@@ -138,8 +143,8 @@ export class UI {
     element('#badge-label').textContent = label
     document.body.classList.toggle('deleted', deleted)
     const notice = element('#notice')
-    notice.hidden = !refusal
-    notice.textContent = deleted ? 'This room was deleted. If it is restored, the drawing comes back here.' : refusal && `${isolated(refusal)} What you draw stays in this browser.`
+    notice.hidden = !message
+    notice.textContent = message
   }
 
   private showTool(): void {
