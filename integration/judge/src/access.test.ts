@@ -37,15 +37,15 @@ beforeEach(() => {
   openClients.clear()
 })
 
-await test('the pauses grow for five minutes, and then only a return of the tab or the network asks', async () => {
+await test('the pauses grow for five minutes, and then each return of the tab or the network starts a short round', async () => {
   const { provider, happen, sockets } = await deniedTab()
   await pass(20 * minute)
   const pauses = provider.askedAt.slice(1).map((time, i) => (time - provider.askedAt[i]) / 1000)
   assert.deepEqual(pauses, [2, 4, 8, 16, ...Array<number>(8).fill(30)])
-  for (const [event, requests] of [['offline', 0], ['online', 1], ['hidden', 0], ['shown', 1], ['frozen', 0], ['resumed', 1]] as const) {
+  for (const [event, requests] of [['offline', 0], ['online', 6], ['hidden', 0], ['shown', 6], ['frozen', 0], ['resumed', 6]] as const) {
     provider.askedAt.length = 0
     happen(event)
-    await pass(minute)
+    await pass(5 * minute)
     assert.equal(provider.askedAt.length, requests, event)
   }
   assert.equal(sockets.length, 1)

@@ -315,3 +315,21 @@ await test('no blob URL has a type that can run a script', async () => {
   }
   assert.match(await urlOf(new Blob(['<svg/>'], { type: 'image/svg+xml; charset=utf-8' })), /^data:image\/svg\+xml;/)
 })
+
+await test('the browser asks before an unload until a photo has been prepared and written', async () => {
+  const site = new Site()
+  site.trouble = silence
+  const disk = await site.browser.disk()
+  const tab = await site.open()
+  const write = disk.write.bind(disk)
+  let prepare!: (blob: Blob) => void
+  let finishWrite!: () => void
+  disk.write = (writes) => (writes[0][0].includes('/uploads/') ? new Promise<void>((resolve) => (finishWrite = resolve)).then(() => write(writes)) : write(writes))
+  void tab.client.files.uploads.put('photo', new Promise((resolve) => (prepare = resolve)))
+  for (const step of [() => prepare(photo), () => finishWrite()]) {
+    assert.deepEqual([tab.client.state.persistent, tab.unloadAnswers()], [false, [true]])
+    step()
+    await pass(100)
+  }
+  assert.deepEqual([tab.client.state.unsaved, tab.client.state.persistent, tab.unloadAnswers()], [true, true, []])
+})

@@ -232,6 +232,44 @@ await test('an edit from before connect() is sent, and a closed store connects t
   await again.close()
 })
 
+await test("edits between close and connect go to the same user's next connection, after the stored edits", async () => {
+  for (const hasFrame of [true, false]) {
+    const tab = await joinedTab()
+    tab.client.connection.stop()
+    await tab.set(note, { x: 5 })
+    await tab.client.close()
+    assert.deepEqual(tab.unloadAnswers(), [])
+    tab.canvas.set(note, { x: 6 })
+    if (hasFrame) tab.frame()
+    assert.deepEqual(tab.unloadAnswers(), hasFrame ? [true] : [])
+    if (!hasFrame) assert.deepEqual(await visit(tab, 'bob'), [])
+    const [stored, late, ...more] = await visit(tab, 'ada')
+    assert.deepEqual([stored.documentPatches, late.documentPatches, more], [[{ [note]: { x: 5 } }], [{ [note]: { x: 6 } }], []])
+    assert.notEqual(stored.messageId!.split('.')[0], late.messageId!.split('.')[0])
+    assert.deepEqual([await visit(tab, 'ada', 3), tab.unloadAnswers()], [[], []])
+  }
+})
+
+await test('the page listens for its unloading only while that would lose work', async () => {
+  const stored = await joinedTab()
+  await stored.set(note, { x: 5 })
+  assert.deepEqual([stored.client.state.unsaved, stored.unloadAnswers()], [true, []])
+  const browser = { ...newBrowser(), disk: () => Promise.reject(new Error('denied')) }
+  const tab = await joinedTab({ browser })
+  assert.deepEqual(tab.unloadAnswers(), [])
+  await tab.set(note, { x: 5 })
+  assert.deepEqual(tab.unloadAnswers(), [true])
+  tab.ack(2)
+  assert.deepEqual(tab.unloadAnswers(), [])
+  await tab.set(note, { x: 6 })
+  await clearStorage('ada')
+  assert.deepEqual(tab.unloadAnswers(), [false])
+  const unknown = await openTab({ early: { 'early/Note': {} } }, noToken)
+  assert.deepEqual(unknown.unloadAnswers(), [true])
+  unknown.store.close()
+  assert.deepEqual(unknown.unloadAnswers(), [])
+})
+
 await test('edits without a known user go to the next user of their store, unless all storage is cleared', async () => {
   for (const cleared of [false, true]) {
     const tab = await openTab({ early: { 'early/Note': {} } }, noToken)

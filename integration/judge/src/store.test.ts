@@ -18,7 +18,7 @@ beforeEach(() => {
   openClients.clear()
 })
 
-await test('loaded waits for the first frame after the first join, and then stays', async () => {
+await test('loaded waits for the end of the first frame after the first join, and then stays', async () => {
   for (const document of [template, {}]) {
     const tab = await openTab()
     tab.frame()
@@ -29,7 +29,9 @@ await test('loaded waits for the first frame after the first join, and then stay
     tab.hear({ type: 'synced', timestamp: 1 })
     await pass(100)
     assert.deepEqual([tab.client.state.status, tab.client.state.loaded], ['saved', false])
-    assert.deepEqual([note in tab.frame(), tab.client.state.loaded], [note in document, true])
+    assert.deepEqual([note in tab.frame(), tab.client.state.loaded], [note in document, false])
+    await pass(0)
+    assert.equal(tab.client.state.loaded, true)
     tab.end(1006)
     tab.frame()
     await tab.client.close()
@@ -165,4 +167,42 @@ await test('a world that runs no system is failing once its slots have run out, 
   assert.deepEqual(await change(notes('a', 150), false), ['saved', undefined])
   assert.deepEqual(await change({ ...notes('a', 150, false), ...notes('b', 150) }, false), ['saving', true])
   assert.match(String(tab.events[0].error), /frees? the slots.*defineSystem/)
+})
+
+await test('an event waits for the frame that shows the change before it, also during a join', async () => {
+  const tab = await openTab()
+  const seen: unknown[] = []
+  tab.client.on('event', (event) => seen.push([event, tab.store.getState()[note]?.x]))
+  tab.fire('open')
+  tab.hear({ type: 'event', event: 'early' })
+  tab.frame()
+  await pass(3000)
+  await tab.join({ [note]: { _exists: true, x: 1 } })
+  tab.hear({ type: 'patch', clientId: 'backend', documentPatches: [{ [note]: { x: 2 } }], timestamp: 2 })
+  for (const event of ['first', 'second']) tab.hear({ type: 'event', event })
+  await pass(500)
+  assert.equal(seen.length, 1)
+  tab.frame()
+  await pass(0)
+  tab.hear({ type: 'event', event: 'without a change' })
+  await pass(0)
+  assert.deepEqual(seen, [['early', 1], ['first', 2], ['second', 2], ['without a change', 2]])
+})
+
+await test('an event arrives in a tab without frames', async () => {
+  for (const isHidden of [false, true]) {
+    const tab = await joinedTab()
+    if (isHidden) tab.hide()
+    tab.hear({ type: 'patch', clientId: 'backend', documentPatches: [{ [note]: { x: 2 } }], timestamp: 2 })
+    tab.hear({ type: 'event', event: { n: 1 } })
+    await pass(1200)
+    assert.deepEqual(tab.events, [{ n: 1 }])
+  }
+})
+
+await test('connect names a missing WebSocket', (t) => {
+  const { WebSocket } = globalThis
+  t.after(() => Object.assign(globalThis, { WebSocket }))
+  Object.assign(globalThis, { WebSocket: undefined })
+  assert.throws(() => connect(new CanvasStore({}), { url: 'ws://127.0.0.1/', room: 'board', getToken: () => null }), /global WebSocket.*Node 22/)
 })

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
 import { openClients } from '../../../npm/src/browser/client'
+import { browserPlatform } from '../../../npm/src/browser/platform'
 import { sendUnsent } from '../../../npm/src/browser/unsent'
 import { joinedTab, newBrowser, openTab, pass } from './browser/bench'
 import { clock } from './browser/clock'
@@ -112,4 +113,56 @@ await test('a tab that is frozen before it has its token does not dial', async (
   answer(token('board', true, 'ada'))
   await pass(1000)
   assert.equal(tab.sockets.length, 0)
+})
+
+const cursor = 'ada/Cursor'
+
+for (const order of ['before', 'after']) {
+  for (const ends of ['while the page is connected', 'during an outage']) {
+    await test(`a cursor that an earlier session reports ${order} its creation returns when that session ends ${ends}`, async () => {
+      const tab = await joinedTab()
+      const earlier = (entry: object) => tab.hear({ type: 'patch', clientId: 'earlier', ephemeralPatches: [{ [cursor]: entry }] })
+      const published = () => tab.sent.splice(0).flatMap(({ ephemeralPatches = [] }) => ephemeralPatches).map((patch) => [patch[cursor]._exists, patch[cursor].position])
+      async function move() {
+        tab.canvas.moveCursor('ada')
+        tab.frame()
+        await pass(1000)
+      }
+      if (order === 'after') await move()
+      earlier({ _exists: true, position: [9, 9] })
+      tab.sent.length = 0
+      if (order === 'before') await move()
+      await move()
+      assert.deepEqual(published(), [])
+      if (ends === 'during an outage') {
+        tab.end(1006)
+        await pass(500)
+        await tab.join({})
+      } else {
+        earlier({ _exists: false })
+      }
+      await pass(1000)
+      assert.deepEqual(published(), [[true, [1, 0]]])
+    })
+  }
+}
+
+await test("an application's own events do not freeze or resume the tab", (t) => {
+  const [document, window] = [Object.assign(new EventTarget(), { hidden: false }), new EventTarget()]
+  const globals = { document, window, addEventListener: window.addEventListener.bind(window) }
+  Object.assign(globalThis, globals)
+  t.after(() => Object.keys(globals).forEach((name) => Reflect.deleteProperty(globalThis, name)))
+  const events: string[] = []
+  browserPlatform().watchTab((event) => events.push(event), t.signal)
+  for (const [target, types] of [[document, ['freeze', 'resume', 'visibilitychange']], [window, ['pagehide', 'pageshow', 'online']]] as const) {
+    for (const type of types) {
+      target.dispatchEvent(new CustomEvent(type))
+      target.dispatchEvent(Object.defineProperty(new Event(type), 'target', { value: new EventTarget() })) // that of an element
+    }
+  }
+  clock.advance(0)
+  assert.deepEqual(events, [])
+  document.dispatchEvent(new Event('freeze'))
+  clock.advance(0)
+  assert.deepEqual([...new Set(events)], ['hidden', 'frozen'])
 })

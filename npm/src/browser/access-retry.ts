@@ -3,12 +3,12 @@
 import { Timer, backoff, waitAtMost } from './timers.js'
 
 /** In milliseconds. Several events report one return of a tab, so those within `sameReturn` share an unanswered request. */
-const durations = { minBackoff: 1000, maxBackoff: 30_000, window: 300_000, sameReturn: 1000 }
+const durations = { minBackoff: 1000, maxBackoff: 30_000, firstRound: 300_000, laterRound: 60_000, sameReturn: 1000 }
 
-/** Asks with growing pauses for five minutes from its creation, and afterwards only at `askNow`. */
+/** Asks with growing pauses for five minutes from its creation, and for a minute from each `askNow`. */
 export class AccessRetry {
   readonly #timer = new Timer()
-  readonly #endsAt = performance.now() + durations.window
+  #endsAt = performance.now() + durations.firstRound
   #pauses = 0
   #isAsking = false
 
@@ -24,6 +24,9 @@ export class AccessRetry {
   askNow(newNetwork: boolean): void {
     if (this.#isAsking && !newNetwork) return
     this.#isAsking = true
+    this.#endsAt = Math.max(this.#endsAt, performance.now() + durations.laterRound)
+    this.#pauses = 0
+    this.#schedule()
     void waitAtMost(durations.sameReturn, this.ask()).then(() => (this.#isAsking = false))
   }
 

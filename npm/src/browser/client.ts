@@ -3,6 +3,7 @@
 import { keyPrefixOf } from './boards.js'
 import { Confirmed } from './confirmed.js'
 import { isSelectionLock, componentsWithoutDeltas, validateEditor } from './editor/fields.js'
+import { EventQueue } from './event-queue.js'
 import { Files } from './files/index.js'
 import { validatePhotoSide } from './files/photos.js'
 import { FrameSync } from './frame-sync.js'
@@ -47,6 +48,11 @@ export class Client {
   readonly #listeners = new Set<{ type: string; listener: (event: never) => void }>()
   readonly #waiters = new Set<() => void>()
   readonly #hiddenCapture = new Timer()
+  readonly #events = new EventQueue((event) => this.emit('event', event))
+  /** It is set while the browser asks before the page unloads. */
+  #unloadGuard?: AbortController
+  /** Whether the store has been closed, or has another client. */
+  #isDetached = false
   #session?: Session
   #sessionInfo?: SessionInfo
   /** The session, once the stored work that it must send first has been read. */
@@ -132,7 +138,11 @@ export class Client {
     for (const def of world.defs) if (def.sync === 'document') redraw(`SINGLETON/${def.name}`)
     world.attach(
       () => this.tryRun(() => this.frameSync.run()),
-      () => void this.close(),
+      () => {
+        this.#isDetached = true
+        void this.close()
+        this.update()
+      },
     )
     platform.watchTab((event) => this.#onTabEvent(event), this.#lifetime.signal)
     platform.watchClearing((prefix) => this.#onStorageCleared(prefix), this.#lifetime.signal)
@@ -201,8 +211,12 @@ export class Client {
 
   /** Detaches from the store so that another client can use it, as when React runs an effect twice. */
   #release(): void {
-    if (this.frameSync.worldWriter.shown.size > 0 && !this.frameSync.world.misuse()) this.frameSync.run() // removes the presence of others
+    if (this.frameSync.worldWriter.shown.size > 0 && !this.frameSync.world.misuse())
+      this.frameSync.run() // removes the presence of others
+    else if (!this.frameSync.world.misuse()) this.frameSync.captureNow()
     this.frameSync.world.detach()
+    this.#isDetached = true
+    this.#updateUnloadGuard()
   }
 
   async #identify(subject: string): Promise<void> {
@@ -237,7 +251,7 @@ export class Client {
   #receive(m: Message): void {
     const serverNamesUser = m.type === 'session' && !this.#tokenNamesUser
     if (serverNamesUser && this.connection.isRegainingAccess && !this.#isSameSubject(m.subject ?? '')) return this.connection.rejectToken()
-    if (m.type === 'event') this.emit('event', m.event)
+    if (m.type === 'event') this.#events.add(m.event)
     if (m.type === 'clientCount') this.pacer.sessions = m.count
     if (m.type === 'pace') this.pacer.setIntervals(m)
     if (m.type === 'session') this.#sessionInfo = m
@@ -245,6 +259,21 @@ export class Client {
     this.#session?.receive(m)
     this.persistence.storage?.copy.recordTimestamp()
     this.update()
+  }
+
+  /** Whether the room's changes are being collected, so that no frame can show them yet. */
+  get #isJoining(): boolean {
+    return this.#session?.live === false
+  }
+
+  onDrawn(): void {
+    if (!this.#isJoining) this.#events.flush()
+  }
+
+  #raiseEvents(): void {
+    if (this.#isJoining) return
+    if (this.frameSync.isBehind && !this.isClosed) this.#events.awaitFrame()
+    else this.#events.flush()
   }
 
   onReplaced(): void {
@@ -305,7 +334,27 @@ export class Client {
       this.state = state
       this.emit('state', state)
     }
+    this.#raiseEvents()
+    this.#updateUnloadGuard()
     for (const check of this.#waiters) check()
+  }
+
+  /** Whether closing the page would lose work. A closed room has only the edits that the store's next client would send. */
+  get #wouldLoseWork(): boolean {
+    const { state, persistence } = this
+    if (!state.unsaved || state.persistent || this.#isDetached || persistence.isCleared) return false
+    return !this.isClosed || persistence.unstoredEdits.length > 0
+  }
+
+  /** Listens only while it must, because a listener keeps a page out of Firefox's back/forward cache. */
+  #updateUnloadGuard(): void {
+    if (!this.#wouldLoseWork) {
+      this.#unloadGuard?.abort()
+      this.#unloadGuard = undefined
+    } else if (!this.#unloadGuard) {
+      this.#unloadGuard = new AbortController()
+      this.persistence.platform.guardUnload?.(() => this.#wouldLoseWork, this.#unloadGuard.signal)
+    }
   }
 
   #currentState(): State {
@@ -318,7 +367,8 @@ export class Client {
     if (link !== 'joined') status = link
     else if (!this.#readySession) status = 'connecting'
     const isOpeningStorage = this.persistence.isAvailable === undefined && !this.persistence.isStalled && status === 'connecting'
-    const persistent = (this.storesEdits && !hasWaitingFiles) || (isOpeningStorage && !unsaved)
+    const hasUnwritten = hasWaitingFiles || this.files.outbox.hasUnwritten || this.persistence.lateEdits.length > 0
+    const persistent = (this.storesEdits && !hasUnwritten) || (isOpeningStorage && !unsaved)
     const stalled = this.stall.isStalled
     const sessions = link === 'joined' ? this.pacer.sessions : 0
     return {
@@ -383,5 +433,6 @@ export class Client {
     this.flush(true)
     this.connection.stop('left')
     await this.persistence.close()
+    this.update()
   }
 }

@@ -1,4 +1,5 @@
 // A key-value store on top of IndexedDB.
+import { onPageEvent } from './page-events.js'
 
 /** Values to store, by key. A missing value deletes its key, or all keys below it if the key ends in a slash. */
 export type Writes = [key: string, value?: unknown][]
@@ -81,7 +82,7 @@ function wrapDatabase(database: IDBDatabase, name: string, onLost?: () => void):
           wasFrozen = true
           table.transaction.abort()
         }
-        globalThis.document?.addEventListener('freeze', onFreeze, { signal: reading.signal })
+        if (typeof document !== 'undefined') onPageEvent(document, 'freeze', onFreeze, { signal: reading.signal })
         const request = table.get(key)
         request.onsuccess = () => {
           reading.abort()

@@ -27,6 +27,8 @@ export interface FrameSyncOwner {
   emit(type: 'error', event: Events['error']): void
   tryRun(work: () => unknown): void
   fail(problem: string): void
+  /** Called when a frame has written all of the room's changes into the world. */
+  onDrawn(): void
   send(): void
   update(): void
 }
@@ -35,7 +37,7 @@ const fullWorld =
   'the world is full, so the screen may lack a part of the board. Either the board has more entities than the maxEntities of the World, or the world runs no system, and only then does it free the slots of removed entities: give world.execute a system from defineSystem, not a plain function'
 
 export class FrameSync {
-  /** Whether a frame has drawn the room's document. */
+  /** Whether a frame that has drawn the room's document is over. */
   isLoaded = false
   readonly worldWriter: WorldWriter
   readonly #editor?: WovenEditor
@@ -123,9 +125,23 @@ export class FrameSync {
     // The history ends a step after some frames without a change by the user. It counts an empty change, but does not record it.
     const isBusy = edits.length > 0 || this.#editor?.continuesStep
     this.world.pushToHistory([mutationOf(drawn, origins.room), ...(isBusy ? [mutationOf({}, origins.world)] : [])])
-    const wasLoaded = this.isLoaded
-    this.isLoaded = owner.hasJoined
-    if (changed || this.isLoaded !== wasLoaded || worldWriter.isFull !== wasFull) owner.update()
+    if (!worldWriter.awaitsSlots) this.#onDrawn()
+    if (changed || worldWriter.isFull !== wasFull) owner.update()
+  }
+
+  #onDrawn(): void {
+    // The queries of this frame still see the world from before it.
+    if (this.owner.hasJoined && !this.isLoaded)
+      queueMicrotask(() => {
+        this.isLoaded = true
+        this.owner.update()
+      })
+    this.owner.onDrawn()
+  }
+
+  /** Whether the world lacks changes that a later frame will write. */
+  get isBehind(): boolean {
+    return this.worldWriter.dirty.size > 0 || this.worldWriter.awaitsSlots
   }
 
   #reportFullWorld(): void {

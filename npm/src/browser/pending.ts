@@ -61,7 +61,7 @@ export class Pending {
   #sealedUpTo = 0
 
   constructor(
-    readonly tab: string,
+    public tab: string,
     readonly confirmed: Confirmed,
     readonly schema: Schema,
     readonly onChange: (key: string) => void,
@@ -92,7 +92,8 @@ export class Pending {
   /** Adds the changes of a frame. They join the last edit if that is unsent, under a new number: another tab may have sent its stored form. */
   add(patch: Patch, isUndo = false): void {
     let edit = this.edits.at(-1)
-    const time = Math.max(Date.now(), edit?.time ?? 0) // the clock may have been set back
+    // The clock may have been set back, and only the time orders the edits of different tabs.
+    const time = Math.max(Date.now(), (edit?.time ?? 0) + (edit?.tab === this.tab ? 0 : 1))
     if (edit?.tab !== this.tab || edit.piece || edit.sentAt !== undefined || edit.number <= this.#sealedUpTo || this.#isFull(edit, patch)) {
       this.edits.push(
         (edit = { tab: this.tab, number: 0, time, patch: {}, fromEditor: this.fromEditor, versions: {}, madeAt: this.confirmed.timestamp }),

@@ -50,7 +50,8 @@ export class Persistence {
   #suspended = false
   #isClosing = false
   #closed = false
-  /** Set once the pending edits need no other client to send them. */
+  #discarded = false
+  /** Set once the edits from before `close` need no other client to send them. */
   #editsAreSafe = false
   /** The attempts to resume since the storage last worked. */
   #retries = 0
@@ -258,17 +259,30 @@ export class Persistence {
     storage?.locks.close()
     storage?.disk.close()
     this.isAvailable = false
-    this.#editsAreSafe = true
+    this.#discarded = true
+  }
+
+  /** Whether the user's work has been deleted on purpose, as at a logout. */
+  get isCleared(): boolean {
+    const prefixes = [keyPrefixOf(), keyPrefixOf(this.user ?? '')]
+    return this.#discarded || prefixes.some((prefix) => (clearedAt.get(prefix) ?? 0) > this.#openedAt)
+  }
+
+  /** The edits that the store has made since `close`. */
+  get lateEdits(): Edit[] {
+    return this.#isClosing ? this.pending.edits.filter(({ tab }) => tab === this.pending.tab) : []
   }
 
   /** The edits that are lost unless the store's next client takes them. */
   get unstoredEdits(): Edit[] {
-    const cleared = [keyPrefixOf(), keyPrefixOf(this.user ?? '')].some((prefix) => (clearedAt.get(prefix) ?? 0) > this.#openedAt)
-    return this.#editsAreSafe || cleared ? [] : this.pending.edits
+    if (this.isCleared) return []
+    return this.#editsAreSafe ? this.lateEdits : this.pending.edits
   }
 
   async close(): Promise<void> {
     this.#isClosing = true
+    // Another tab may send the stored edits after the later ones, and the room skips a tab's edit once it has one with a higher number.
+    this.pending.tab = this.platform.id()
     const closed = waitAtMost(durations.readTimeout, this.#closeStorage())
     if (this.user !== undefined)
       this.predecessors.set(

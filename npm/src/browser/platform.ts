@@ -3,6 +3,7 @@ import { openDisk } from './disk.js'
 import type { Disk } from './disk.js'
 import { request } from './files/http.js'
 import type { HttpRequest, HttpResponse } from './files/http.js'
+import { onPageEvent } from './page-events.js'
 import type { Patch } from './patch.js'
 import { Timer } from './timers.js'
 
@@ -29,6 +30,8 @@ export interface Platform {
   /** Passes the published client's unsent work to `consume`, and deletes it afterwards. */
   importPublishedWork(room: string, consume: (patch: Patch, timestamp: number) => Promise<void>): Promise<void>
   watchTab(onEvent: (event: TabEvent) => void, signal: AbortSignal): void
+  /** Has the browser ask the user before the page unloads, if `shouldAsk` says so then. */
+  guardUnload?(shouldAsk: () => boolean, signal: AbortSignal): void
   /** Reports that some tab is deleting the stored keys with a prefix. */
   watchClearing(onClear: (prefix: string) => void, signal: AbortSignal): void
 }
@@ -71,7 +74,7 @@ function watchLifecycle(onEvent: (event: TabEvent) => void, signal: AbortSignal)
   const fallback = new Timer()
   let lateListeners = new AbortController()
   const reportFrozen = () => onEvent('frozen')
-  const lateOptions = () => ({ signal: lateListeners.signal, once: true })
+  const addLateListener = (target: EventTarget, type: string) => onPageEvent(target, type, reportFrozen, { signal: lateListeners.signal })
   function cancelFreezing() {
     fallback.clear()
     lateListeners.abort()
@@ -84,20 +87,20 @@ function watchLifecycle(onEvent: (event: TabEvent) => void, signal: AbortSignal)
   // A listener that is added in the capture phase runs last in the same event. Chromium does not run it for `pagehide`, but then a visible
   // tab still gets `visibilitychange`, and a cached one `freeze`. A tab that is already hidden has added the listener at its hiding.
   function beforeFreezing({ type, currentTarget }: Event) {
-    currentTarget?.addEventListener(type, reportFrozen, lateOptions())
+    addLateListener(currentTarget!, type)
     fallback.set(0, reportFrozen)
     onEvent('hidden')
   }
   function onVisibilityChange() {
     if (!document.hidden) return reportReturn()
-    addEventListener('pagehide', reportFrozen, lateOptions())
+    addLateListener(window, 'pagehide')
     onEvent('hidden')
   }
-  document.addEventListener('visibilitychange', onVisibilityChange, { signal })
-  document.addEventListener('freeze', beforeFreezing, { signal, capture: true })
-  addEventListener('pagehide', beforeFreezing, { signal, capture: true })
-  document.addEventListener('resume', reportReturn, { signal })
-  addEventListener('pageshow', reportReturn, { signal })
+  onPageEvent(document, 'visibilitychange', onVisibilityChange, { signal })
+  onPageEvent(document, 'freeze', beforeFreezing, { signal, capture: true })
+  onPageEvent(window, 'pagehide', beforeFreezing, { signal, capture: true })
+  onPageEvent(document, 'resume', reportReturn, { signal })
+  onPageEvent(window, 'pageshow', reportReturn, { signal })
   signal.addEventListener('abort', cancelFreezing)
   if (document.hidden) onEvent('hidden')
 }
@@ -126,9 +129,18 @@ export const browserPlatform = (): Platform => ({
   watchTab(onEvent, signal) {
     if (typeof document === 'undefined') return
     watchLifecycle(onEvent, signal)
-    for (const type of ['online', 'offline'] as const) addEventListener(type, () => onEvent(type), { signal })
+    for (const type of ['online', 'offline'] as const) onPageEvent(window, type, () => onEvent(type), { signal })
     addEventListener('pointerdown', () => onEvent('pressed'), { signal, capture: true })
     for (const type of ['pointerup', 'pointercancel']) addEventListener(type, () => onEvent('released'), { signal, capture: true })
+  },
+
+  guardUnload(shouldAsk, signal) {
+    function onBeforeUnload(event: BeforeUnloadEvent) {
+      if (!shouldAsk()) return
+      event.preventDefault()
+      event.returnValue = true // Chrome before 119 needs this
+    }
+    globalThis.addEventListener?.('beforeunload', onBeforeUnload, { signal })
   },
 
   watchClearing(onClear, signal) {

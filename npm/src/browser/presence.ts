@@ -1,7 +1,8 @@
 // Cursors, selections and other ephemeral state. A key belongs to the client that has created it.
 //
 // Some keys are locks, such as the editor's lock on a selected shape. The page keeps its locks locally, but publishes them only while the
-// tab is visible and nobody else has taken them.
+// tab is visible and nobody else has taken them. Any other key of the page is withdrawn while another session has it, which is usually the
+// page's own earlier session, until the server notices that its socket is dead.
 import type { Unsent } from './pacer.js'
 import { applyEntry, deletion, isEmpty, isSingleton, joinEntries } from './patch.js'
 import type { Fields, Patch } from './patch.js'
@@ -15,7 +16,7 @@ export function applyTo(components: Map<string, Fields>, key: string, entry: Fie
 export class Presence {
   readonly #own = new Map<string, Fields>()
   readonly #others = new Map<string, Fields>()
-  /** The page's locks that are not published. */
+  /** The page's keys that are not published. */
   readonly #withdrawn = new Set<string>()
   #isHidden = false
   #unsent: Patch = {}
@@ -26,12 +27,16 @@ export class Presence {
   ) {}
 
   view(key: string): Fields | undefined {
-    return (this.#withdrawn.has(key) ? this.#others.get(key) : undefined) ?? this.#own.get(key) ?? this.#others.get(key)
+    const yields = this.#withdrawn.has(key) && this.isLock(key)
+    return (yields ? this.#others.get(key) : undefined) ?? this.#own.get(key) ?? this.#others.get(key)
   }
 
   edit(key: string, entry: Fields): void {
     if (isSingleton(key) && !this.#own.has(key)) entry = { ...this.view(key), ...entry, _exists: true }
-    else if (!isSingleton(key) && this.#others.has(key) && !this.#withdrawn.has(key)) return
+    if (!isSingleton(key) && this.#others.has(key) && !this.#withdrawn.has(key)) {
+      if (!entry._exists || this.isLock(key)) return
+      this.#withdrawn.add(key)
+    }
     applyTo(this.#own, key, entry)
     if (!this.#withdrawn.has(key)) this.#unsent[key] = joinEntries(this.#unsent[key], entry)
     if (!this.#own.has(key)) this.#withdrawn.delete(key)
@@ -39,15 +44,20 @@ export class Presence {
   }
 
   #withdraw(key: string): void {
-    if (!this.#withdrawn.has(key)) this.#unsent[key] = deletion
+    if (!this.isLock(key)) delete this.#unsent[key]
+    else if (!this.#withdrawn.has(key)) this.#unsent[key] = deletion
     this.#withdrawn.add(key)
+  }
+
+  #publishIfFree(key: string): void {
+    if (!this.#others.has(key) && this.#withdrawn.delete(key)) this.#unsent[key] = this.#own.get(key)!
   }
 
   setHidden(isHidden: boolean): void {
     this.#isHidden = isHidden
-    for (const [key, data] of this.#own) {
+    for (const key of this.#own.keys()) {
       if (isHidden && this.isLock(key)) this.#withdraw(key)
-      else if (!this.#others.has(key) && this.#withdrawn.delete(key)) this.#unsent[key] = data
+      else this.#publishIfFree(key)
     }
   }
 
@@ -55,8 +65,9 @@ export class Presence {
     for (const [key, entry] of patches.flatMap((patch) => Object.entries(patch))) {
       applyTo(this.#others, key, entry)
       const isTaken = this.#others.has(key) && this.#own.has(key)
-      if (isTaken && this.isLock(key)) this.#withdraw(key)
-      else if (isTaken) this.#own.delete(key)
+      if (isTaken && isSingleton(key)) this.#own.delete(key)
+      else if (isTaken) this.#withdraw(key)
+      else if (!this.isLock(key)) this.#publishIfFree(key)
       this.onChange(key)
     }
   }
@@ -81,5 +92,6 @@ export class Presence {
   clearOthers(): void {
     for (const key of this.#others.keys()) this.onChange(key)
     this.#others.clear()
+    for (const key of this.#withdrawn) if (!this.isLock(key)) this.#publishIfFree(key)
   }
 }

@@ -72,7 +72,7 @@ export interface UnsentWork {
 export interface State {
   /** `saved` means that the page is connected, and that the room has answered all of its edits and uploads. */
   readonly status: 'connecting' | 'saving' | 'saved' | 'offline' | 'closed'
-  /** Whether the world shows the room's document, as the server has confirmed it. It is false until the first frame after the first join, and then stays true. */
+  /** Whether the world shows the room's document, as the server has confirmed it. It is false until the first frame after the first join is over, and then stays true. */
   readonly loaded: boolean
   /** Why the status is `closed`. */
   readonly reason?: Reason
@@ -89,7 +89,7 @@ export interface State {
   readonly stalled: boolean
   /** Whether edits or uploads wait for the room. */
   readonly unsaved: boolean
-  /** Whether such edits outlast the tab. It is false if IndexedDB is missing, has failed or does not answer, if the user is unknown, or while dropped files wait for their turn. */
+  /** Whether such edits outlast the tab. It is false if IndexedDB is missing, has failed or does not answer, if the user is unknown, or while a file is not stored yet. If work is `unsaved` then, the browser asks before the page unloads. */
   readonly persistent: boolean
   /** The sessions in the room, including this page's session; 0 without a connection. */
   readonly sessions: number
@@ -111,7 +111,7 @@ export interface Refusal {
 export interface Events {
   /** A part of an edit was refused and has been reverted, or a file was refused. */
   refused: Refusal
-  /** The backend has sent this JSON to the room. */
+  /** The backend has sent this JSON to the room. The world has the changes from before it, unless the page has had no frame for a second. */
   event: unknown
   /** A component cannot be shown or synced. With `file`, a file keeps failing. Without a `key` or `file`, the error is the editor's or the module's. */
   error: { key: string; file?: string; error: unknown }

@@ -35,6 +35,8 @@ async function storeOpenRooms(onlyUser?: string): Promise<UnsentWork[]> {
     client.flush()
     pending.seal()
     if (!persistence.isStalled) await waitAtMost(timeouts.save, persistence.save())
+    const isWritten = () => !files.outbox.hasUnwritten || !client.storesEdits
+    await waitAtMost(timeouts.save, files.conditions.until(isWritten))
     const work: { time: number }[] = [...pending.edits, ...files.outbox.uploads]
     if (client.frameSync.hasWaitingFiles) work.push({ time: Date.now() })
     if (client.state.persistent || work.length === 0) continue

@@ -95,6 +95,11 @@ export class WorldWriter {
     return this.#framesWithoutSlots > slotReleaseFrames
   }
 
+  /** Whether some components wait for slots that the world is about to free. */
+  get awaitsSlots(): boolean {
+    return this.#waiting.size > 0 && !this.isFull
+  }
+
   referrersOf(id: string): Iterable<string> {
     return this.#referrers.get(id) ?? []
   }

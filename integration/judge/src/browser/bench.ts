@@ -12,6 +12,9 @@ import type { Ids } from './canvas'
 import { clock } from './clock'
 import { memoryDisk, promises } from './module'
 
+// `connect` needs this global, which Node 20 lacks. The tabs get their sockets from their platform.
+globalThis.WebSocket ??= class {} as never
+
 export async function pass(milliseconds: number): Promise<void> {
   for (let left = milliseconds; left >= 0; left -= 50) {
     clock.advance(Math.min(left, 50))
@@ -35,6 +38,7 @@ export async function openTab({ browser = newBrowser(), build = components, init
   const [sockets, sent, events] = [[] as (EventTarget & { at: number; isClosed: boolean; url: string; protocols: string[] })[], [] as Frame[], [] as Record<string, unknown>[]]
   const watchers = new Map<(event: TabEvent) => void, AbortSignal>()
   const happen = (event: TabEvent) => watchers.forEach((signal, happened) => signal.aborted || happened(event))
+  const unloadGuards = new Set<() => boolean>()
   let clear!: (prefix: string) => void
   const client = new Client(store, { url: 'ws://127.0.0.1/', room: 'board', getToken: () => token('board', true, 'ada'), ...options }, {
     request: () => Promise.reject(new Error('no network')),
@@ -42,6 +46,10 @@ export async function openTab({ browser = newBrowser(), build = components, init
     random: () => 1,
     importPublishedWork: () => Promise.resolve(),
     watchTab: (happened, signal) => watchers.set(happened, signal),
+    guardUnload(shouldAsk, signal) {
+      unloadGuards.add(shouldAsk)
+      signal.addEventListener('abort', () => unloadGuards.delete(shouldAsk))
+    },
     watchClearing: (clearing) => (clear = clearing),
     socket(url, protocols) {
       const socket = Object.assign(new EventTarget(), { at: clock.now, url, protocols, isClosed: false, send: (text: string) => sent.push(JSON.parse(text) as Frame), close: () => void (socket.isClosed = true) })
@@ -61,6 +69,8 @@ export async function openTab({ browser = newBrowser(), build = components, init
   return {
     store, canvas, client, sockets, sent, events, happen, clear, fire, hear, frame,
     openSockets: () => sockets.filter(({ isClosed }) => !isClosed).length,
+    /** Returns the answer of each listener of `beforeunload`. */
+    unloadAnswers: () => [...unloadGuards].map((shouldAsk) => shouldAsk()),
     hide: () => happen('hidden'),
     /** Returns the document patches that were sent since the last call. */
     patches: () => sent.splice(0).flatMap(({ documentPatches = [] }) => documentPatches),

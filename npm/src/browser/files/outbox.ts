@@ -41,6 +41,8 @@ export class Outbox {
   /** The storage connection to which each upload was last written. */
   readonly #writtenTo = new WeakMap<Upload, Disk>()
   readonly #unstored = new WeakSet<Upload>()
+  /** The uploads that have been written to the storage. */
+  readonly #stored = new WeakSet<Upload>()
   /** The files that the storage takes only as bytes. That is so in a private window, whose storage is lost together with its Blobs. */
   readonly #bytes = new WeakMap<Upload, Bytes>()
   /** The keys of all uploads that this tab has had. A read that was in flight must not add a removed one again. */
@@ -51,6 +53,11 @@ export class Outbox {
   /** Whether the storage has refused an upload. */
   get hasFailed(): boolean {
     return this.uploads.some((upload) => this.#unstored.has(upload))
+  }
+
+  /** Whether an upload is not in the storage yet, as while its photo is prepared or written. */
+  get hasUnwritten(): boolean {
+    return this.uploads.some((upload) => !this.#stored.has(upload))
   }
 
   add(upload: Upload): void {
@@ -94,6 +101,7 @@ export class Outbox {
         await store()
       })
       this.#unstored.delete(upload)
+      this.#stored.add(upload)
     } catch {
       this.#unstored.add(upload)
     }
@@ -124,6 +132,7 @@ export class Outbox {
     for (const upload of await storedUploads(boardStorage.disk, boardStorage.prefix)) {
       if (!(await isWanted(upload)) || this.#seenKeys.has(upload.key)) continue
       this.#writtenTo.set(upload, boardStorage.disk)
+      this.#stored.add(upload)
       this.add(upload)
     }
   }
