@@ -30,7 +30,7 @@ code { font-family: ui-monospace, SFMono-Regular, Menlo, Consolas, monospace; fo
 <p>With <code>--dev</code>, any token may read and write every room. In your web application:</p>
 <pre>npm install @woven-ecs/canvas-store @woven-ecs/core</pre>
 <pre id="client">import { CanvasStore, defineCanvasComponent, Synced } from '@woven-ecs/canvas-store'
-import { addComponent, createEntity, field, World } from '@woven-ecs/core'
+import { addComponent, createEntity, defineSystem, field, World } from '@woven-ecs/core'
 
 const Note = defineCanvasComponent({ name: 'Note', sync: 'document' }, { text: field.string().max(200) })
 const world = new World([Note, Synced])
@@ -40,8 +40,9 @@ const store = new CanvasStore({
 await store.initialize({ components: [Note], singletons: [] })
 
 // Each frame sends your changes and applies those of the others.
+const sync = defineSystem((ctx) => store.sync(ctx))
 setInterval(async () => {
-  await world.execute((ctx) => store.sync(ctx))
+  await world.execute(sync)
   world.sync()
 }, 16)
 

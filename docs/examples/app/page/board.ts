@@ -1,6 +1,6 @@
 import { connect } from '@weftsync/weft/browser'
 import { CanvasStore, defineCanvasComponent, Synced } from '@woven-ecs/canvas-store'
-import { addComponent, type Context, createEntity, defineQuery, field, World } from '@woven-ecs/core'
+import { addComponent, type Context, createEntity, defineQuery, defineSystem, field, World } from '@woven-ecs/core'
 
 const maxPointsLength = 2000
 const Stroke = defineCanvasComponent({ name: 'stroke', sync: 'document' }, { points: field.string().max(maxPointsLength) })
@@ -51,22 +51,25 @@ svg.onpointerdown = (event) => {
 svg.onpointermove = (event) => world.execute((ctx) => extendStroke(ctx, pointOf(event)))
 svg.onlostpointercapture = () => (drawing = undefined)
 
+// A world reuses the slots of removed entities only if it runs a system.
+const frame = defineSystem((ctx) => {
+  store.sync(ctx)
+  const current = new Set(strokes.current(ctx))
+  for (const [entity, line] of lines) {
+    if (current.has(entity)) continue
+    line.remove()
+    lines.delete(entity)
+  }
+  for (const entity of current) {
+    const line = lines.get(entity) ?? svg.appendChild(document.createElementNS('http://www.w3.org/2000/svg', 'polyline'))
+    lines.set(entity, line)
+    const { points } = Stroke.read(ctx, entity)
+    if (line.getAttribute('points') !== points) line.setAttribute('points', points)
+  }
+})
+
 function render(): void {
   requestAnimationFrame(render)
-  void world.execute((ctx) => {
-    store.sync(ctx)
-    const current = new Set(strokes.current(ctx))
-    for (const [entity, line] of lines) {
-      if (current.has(entity)) continue
-      line.remove()
-      lines.delete(entity)
-    }
-    for (const entity of current) {
-      const line = lines.get(entity) ?? svg.appendChild(document.createElementNS('http://www.w3.org/2000/svg', 'polyline'))
-      lines.set(entity, line)
-      const { points } = Stroke.read(ctx, entity)
-      if (line.getAttribute('points') !== points) line.setAttribute('points', points)
-    }
-  })
+  void world.execute(frame)
 }
 render()
