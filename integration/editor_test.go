@@ -66,9 +66,10 @@ func TestEditor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	runNode(t, 8*time.Minute, []string{"CHROMIUM=" + browser, "WEFT_SETUP=" + string(setup)},
+	runNode(t, 10*time.Minute, []string{"CHROMIUM=" + browser, "WEFT_SETUP=" + string(setup)},
 		"--test", "--test-force-exit", "--test-concurrency", "2", "--test-reporter", "spec",
-		"../editor/dist/editor.test.js", "../editor/dist/rules.test.js", "../editor/dist/roles.test.js", "../editor/dist/module.test.js", "../editor/dist/agent.test.js", "../editor/dist/diagrams.test.js")
+		"../editor/dist/editor.test.js", "../editor/dist/rules.test.js", "../editor/dist/roles.test.js", "../editor/dist/module.test.js",
+		"../editor/dist/boards.test.js", "../editor/dist/class.test.js", "../editor/dist/agent.test.js", "../editor/dist/diagrams.test.js")
 }
 
 // nodeControl lets the test kill, stop and restart a node.

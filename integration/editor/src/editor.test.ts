@@ -53,6 +53,8 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
   t.after(() => browser.close())
   const first = await startBackend(t, { ...setup.env, SOCKET_URL: setup.urls[0], PORT: setup.port, TOKEN_SECONDS: '10' })
   const second = await startBackend(t, { ...setup.env, SOCKET_URL: setup.urls[1], PORT: '0', BOARDS_FILE: `${setup.env.BOARDS_FILE}.second` })
+  const created = await fetch(`${setup.env.API_URL}/v1/rooms/board`, { method: 'PUT', headers: { Authorization: `Bearer ${setup.env.API_KEY}` } })
+  assert.ok(created.ok)
   const alice = await Person.open(browser, 'alice', first.site, 'writer', 'board', 'module')
   const bob = await Person.open(browser, 'bob', second.site, 'writer', 'board', 'module')
   const viewer = await Person.open(browser, 'viewer', second.site, 'unaware viewer')

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { chromium } from 'playwright-core'
+import { chromium, type LaunchOptions } from 'playwright-core'
 import { startServer } from '../../../npm/dist/testing'
 import { brokenRules, startBackend } from './backend'
 import { eventually } from './eventually'
@@ -13,7 +13,7 @@ import type { Components } from './probe'
 export const keysOf = (document: Components, tag: string) => Object.keys(document).filter((key) => key.endsWith('/block') && document[key].tag === tag)
 
 /** Runs one node with these rules, the example's backend and a browser until the test ends. */
-export async function startExample(t: TestContext, rules: string) {
+export async function startExample(t: TestContext, rules: string, launch: LaunchOptions = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'weft-rules-'))
   const rulesFile = join(folder, 'rules.yaml')
   writeFileSync(rulesFile, rules)
@@ -22,6 +22,7 @@ export async function startExample(t: TestContext, rules: string) {
   const browser = await chromium.launch({
     executablePath: process.env.CHROMIUM,
     args: ['--no-sandbox', '--disable-gpu', '--disable-background-networking', '--disable-component-update'],
+    ...launch,
   })
   t.after(() => browser.close())
   const secrets = { API_KEY: weft.apiKey, JWT_SECRET: weft.jwtSecret, WEBHOOK_SECRET: weft.webhookSecret }
@@ -30,6 +31,7 @@ export async function startExample(t: TestContext, rules: string) {
   const broken = () => brokenRules(weft.apiUrl, weft.apiKey)
 
   async function open(t: TestContext, name: string, room: string): Promise<Person> {
+    await weft.client.createRoom({ room })
     const person = await Person.open(browser, name, site, 'writer', room)
     t.after(async () => {
       await person.page.screenshot({ path: `../screenshots/rules-${room}-${name}.png`, timeout: 10_000 }).finally(() => person.page.context().close())

@@ -12,6 +12,7 @@ const room = 'class'
 
 await test('the browser module in the editor', async (t) => {
   const { weft, browser, site, agree } = await startExample(t, readFileSync('../../docs/examples/editor/rules.yaml', 'utf8'))
+  await weft.client.createRoom({ room })
   const [tess, sam] = await Promise.all([Person.open(browser, 'tess', site, 'teacher', room, 'module'), Person.open(browser, 'sam', site, 'student', room, 'module')])
   const both = [tess, sam]
   const patch = (components: Components) => weft.client.patchDocument({ room, body: { documentPatches: [components] } })
@@ -152,6 +153,7 @@ await test('the browser module in the editor', async (t) => {
   })
 
   await t.test('a preview has its images, and an image that is too large is explained', async () => {
+    await weft.client.createRoom({ room: 'album' })
     const { page } = await Person.open(browser, 'ivy', site, 'student', 'album', 'module')
     const add = (kind: string, buffer: Buffer) => page.locator('.wov-toolbar input[type=file]').setInputFiles({ name: `a.${kind}`, mimeType: `image/${kind}`, buffer })
     await add('png', await tess.page.screenshot())

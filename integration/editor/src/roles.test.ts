@@ -13,6 +13,7 @@ const idOf = (key: string) => key.split('/')[0]
 
 await test('a teacher and a student share a board', async (t) => {
   const { weft, browser, site, broken, agree } = await startExample(t, readFileSync('../../docs/examples/editor/rules.yaml', 'utf8'))
+  await weft.client.createRoom({ room })
   const [teacher, student] = await Promise.all([Person.open(browser, 'tess', site, 'teacher', room), Person.open(browser, 'sam', site, 'student', room)])
   const both = [teacher, student]
 

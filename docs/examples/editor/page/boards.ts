@@ -1,44 +1,44 @@
-// The first page, which lists the boards, and the page of a deleted board.
+// The first page, which lists the boards, and the pages of a board that cannot be opened.
 
-import { clearStorage, sendUnsentWork } from '@weftsync/weft/browser'
 import { h, ref } from 'vue'
-import type { TokenResponse } from '../server/app'
+import type { BoardList, TokenResponse } from '../server/app'
 import type { Board } from '../server/boards'
-import type { User } from '../server/login'
-import { call, roomUrl, timeoutSignal, tokenFor } from './backend'
+import { call, NotFound, roomUrl } from './backend'
+import { logOut } from './logout'
+import { loadLostWords, lostWords } from './lost-words'
 import { avatar, button, notify, textForm, formatDateTime } from './ui'
 
 const link = (board: Board) => `/?room=${board.room}`
 
-let refreshTimer: number | undefined
-
-/** Leaves no board in this browser, and loses no work without asking. */
-async function logOut(url: string, user: User, boards: Board[]) {
-  const unsaved = new Set<string>()
-  const unsent = await sendUnsentWork({
-    url,
-    user: user.id,
-    getToken: tokenFor,
-    onRefused: (_, room) => unsaved.add(room),
-    signal: timeoutSignal(30_000),
-  })
-  for (const { room } of unsent) unsaved.add(room)
-  const titles = [...unsaved].map((room) => (room ? `“${boards.find((board) => board.room === room)?.title ?? room}”` : 'some boards'))
-  if (unsaved.size > 0 && !confirm(`Your last changes to ${titles.join(', ')} could not be saved. Log out and lose them?`)) return
-  await call('/logout', 'POST')
-  // A refresh of the list would leave for the login page while the boards are still being deleted.
-  clearInterval(refreshTimer)
-  await clearStorage(user.id).catch(() =>
-    alert('You are logged out, but your boards may still be in this browser. Clear this site’s data in the browser’s settings.'),
-  )
-  location.assign('/login.html')
+function eraseButton({ room, title }: Board, done: () => unknown) {
+  async function erase() {
+    if (!confirm(`Delete “${title}” for good, with its images and its history? Nobody can bring it back.`)) return
+    await call(`/api/rooms/${room}/erase`, 'POST')
+    await done()
+  }
+  return button('Delete for good', erase, { class: 'quiet', 'aria-label': `Delete for good: ${title}` })
 }
 
 export async function boardList() {
-  const load = () => call<{ url: string; user: User; boards: Board[] }>('/api/boards')
+  const load = () => call<BoardList>('/api/boards')
   const list = ref(await load())
-  const refresh = async () => (list.value = await load())
-  refreshTimer = window.setInterval(() => document.hidden || void refresh().catch(() => {}), 3000)
+  const { user } = list.value
+  loadLostWords(user)
+
+  async function refresh() {
+    const next = await load()
+    if (next.user.id === user.id) list.value = next
+    else location.reload()
+  }
+
+  // During a logout, a refresh would leave for the login page while the boards are still being deleted.
+  let isLoggingOut = false
+  setInterval(() => document.hidden || isLoggingOut || void refresh().catch(() => {}), 3000)
+
+  async function leave() {
+    isLoggingOut = true
+    await logOut(list.value).finally(() => (isLoggingOut = false))
+  }
 
   async function remove({ room, title }: Board) {
     await call(`/api/rooms/${room}/delete`, 'POST')
@@ -55,14 +55,16 @@ export async function boardList() {
         h('span', [h('b', title), h('small', about || 'Not edited yet')]),
       ]),
       list.value.user.canManage && !deleted && button('Delete', () => remove(board), { class: 'quiet', 'aria-label': `Delete ${title}` }),
+      deleted && eraseButton(board, refresh),
     ])
   }
 
   return () => {
-    const { url, user, boards } = list.value
+    const { user, boards } = list.value
     const [present, deleted] = [false, true].map((wanted) => boards.filter((board) => Boolean(board.deleted) === wanted))
     return h('main', [
-      h('header', [h('h1', 'Boards'), button(`Log out ${user.name}`, () => logOut(url, user, boards), { class: 'quiet' })]),
+      h('header', [h('h1', 'Boards'), button(`Log out ${user.name}`, leave, { class: 'quiet' })]),
+      h(lostWords),
       user.canManage &&
         textForm('Title of a new board', 'Create', async (title) =>
           location.assign(link(await call<Board>('/api/boards', 'POST', { title }))),
@@ -73,14 +75,24 @@ export async function boardList() {
   }
 }
 
-export function deletedBoard({ board, user }: TokenResponse) {
+export function deletedBoard({ board }: TokenResponse) {
   const undelete = () => call(`${roomUrl}/undelete`, 'POST').then(() => location.reload())
   return () =>
     h('main', [
       h('h1', `“${board.title}” has been deleted`),
       h('p', { class: 'actions' }, [
-        user.canManage && button('Bring it back', undelete, { class: 'primary' }),
+        button('Bring it back', undelete, { class: 'primary' }),
+        eraseButton(board, () => location.replace('/')),
         h('a', { href: '/' }, 'All boards'),
       ]),
     ])
 }
+
+export const errorPage = (error: Error) => () =>
+  h('main', [
+    h('h1', error.message),
+    h('p', { class: 'actions' }, [
+      !(error instanceof NotFound) && button('Try again', () => location.reload(), { class: 'primary' }),
+      h('a', { href: '/' }, 'All boards'),
+    ]),
+  ])

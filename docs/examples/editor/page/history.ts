@@ -2,9 +2,10 @@
 
 import type { Output, Schemas } from '@weftsync/weft'
 import { h, ref, watchEffect } from 'vue'
-import type { TokenResponse } from '../server/app'
 import { authorOf } from '../server/author'
+import type { Board } from '../server/boards'
 import type { History, Undo } from '../server/history'
+import type { User } from '../server/login'
 import { call, room, roomUrl } from './backend'
 import { avatar, button, formatTime, formatDay, notify, textForm, formatDateTime } from './ui'
 import { statusBadge } from './status'
@@ -29,12 +30,14 @@ function summary({ created, changed, deleted }: Item['entities']): string {
 }
 
 /** Returns the header and the panel as a Vue component. */
-export function historyPanel({ board, user }: TokenResponse) {
+export function historyPanel(board: Board, user: User) {
   const open = ref(false)
   const list = ref<History>()
   const versions = ref<Schemas['Version'][]>([])
   /** The moment that is previewed, and the row that was chosen for it. */
   const chosen = ref<{ at: number; row: string }>()
+  /** The title that the user is typing, or that is being saved. */
+  const draft = ref<string>()
   let paged = false
 
   // The board makes room for the header and the panel. Firefox 115 has no selector that could tell.
@@ -69,9 +72,21 @@ export function historyPanel({ board, user }: TokenResponse) {
     await load()
   }
 
-  function rename(event: Event) {
-    const title = (event.target as HTMLInputElement).value
-    call(`${roomUrl}/title`, 'PUT', { title }).then(() => (document.title = board.title = title), notify)
+  async function rename() {
+    const title = draft.value
+    if (title === undefined) return
+    await call<Board>(`${roomUrl}/title`, 'PUT', { title }).then((saved) => (board.title = saved.title), notify)
+    if (draft.value === title) draft.value = undefined
+  }
+
+  function onTitleInput(event: Event) {
+    const { value } = event.target as HTMLInputElement
+    draft.value = value === board.title ? undefined : value
+  }
+
+  async function preview(at: number, row: string) {
+    await call(`${roomUrl}/token`) // without a network, the frame would show the browser's error page
+    chosen.value = { at, row }
   }
 
   /** A row previews its moment when it is clicked, and then offers what can be done with it. */
@@ -79,7 +94,7 @@ export function historyPanel({ board, user }: TokenResponse) {
     const pressed = chosen.value?.row === id
     const restore = button('Restore this for everybody', () => change(`/history/${at}/restore`), { class: 'primary restore' })
     return h('li', { key: id }, [
-      button(content, () => (chosen.value = pressed ? undefined : { at, row: id }), { class: 'row', 'aria-pressed': pressed }),
+      button(content, () => (pressed ? (chosen.value = undefined) : preview(at, id)), { class: 'row', 'aria-pressed': pressed }),
       pressed && user.canManage && h('p', { class: 'actions' }, [undo, restore]),
     ])
   }
@@ -125,9 +140,10 @@ export function historyPanel({ board, user }: TokenResponse) {
         h('input', {
           class: 'title',
           'aria-label': 'Title',
-          defaultValue: board.title,
+          value: draft.value ?? board.title,
           maxlength: 100,
           readonly: !user.canManage,
+          onInput: onTitleInput,
           onChange: rename,
         }),
         h(statusBadge),

@@ -1,30 +1,80 @@
-// Shows the words that the board could not take, until the user has copied them.
+// Shows the words that a board could not take, until the user dismisses them or logs out. They outlast a reload.
 
+import type { Refusal } from '@weftsync/weft/browser'
 import { h, ref } from 'vue'
+import type { Board } from '../server/boards'
+import type { User } from '../server/login'
+import { room as openRoom } from './backend'
 import { button } from './ui'
+
+/** The words of one text. `versions` has each wording that was lost, since a later one may lack the words of an earlier one. */
+interface Entry {
+  room: string
+  title: string
+  key: string
+  rule: string
+  versions: string[]
+}
 
 const reasons: Record<string, string> = {
   conflict: 'Someone else changed the same sentence. Yours was:',
   deleted: 'Someone deleted the shape that you wrote on. It said:',
+  role: 'Your role may not change that text. Yours was:',
+  readonly: 'You can only view this board. Your text was:',
 }
 
-const lost = ref<{ rule: string; words: string }[]>([])
+const entries = ref<Entry[]>([])
+let storageKey = ''
 
-export const showLostWords = (rule: string, words: string) => lost.value.push({ rule, words })
+function load() {
+  try {
+    entries.value = JSON.parse(localStorage.getItem(storageKey) ?? '[]') as Entry[]
+  } catch (error) {
+    console.warn(error) // the browser forbids storage
+  }
+}
 
-export const lostWords = () =>
-  lost.value.length > 0 &&
-  h(
-    'section',
-    { class: 'words', role: 'alert' },
-    lost.value.map(({ rule, words }, n) => {
-      const field = ref<HTMLTextAreaElement>()
-      // Unlike navigator.clipboard, this also works on plain HTTP.
-      const copy = () => (field.value!.select(), document.execCommand('copy'))
-      return h('div', [
-        h('p', reasons[rule]),
-        h('textarea', { ref: field, readonly: true, rows: 3, value: words, dir: 'auto', 'aria-label': 'Your words' }),
-        h('div', { class: 'actions' }, [button('Copy', copy, { class: 'primary' }), button('Dismiss', () => lost.value.splice(n, 1))]),
-      ])
-    }),
-  )
+function save(next: Entry[]) {
+  entries.value = next
+  try {
+    if (next.length > 0) localStorage.setItem(storageKey, JSON.stringify(next))
+    else localStorage.removeItem(storageKey)
+  } catch (error) {
+    console.warn(error) // the words stay in this tab
+  }
+}
+
+/** Reads a user's words, and follows what their other tabs do with them. */
+export function loadLostWords(user: User) {
+  storageKey = `lost-words/${user.id}`
+  load()
+  addEventListener('storage', ({ key }) => key === storageKey && load())
+}
+
+export function keepLostWords({ room, title }: Board, { key, rule, words }: Refusal) {
+  if (!words) return
+  const old = entries.value.find((entry) => entry.room === room && entry.key === key)
+  const versions = [...(old?.versions ?? []).filter((earlier) => !words.includes(earlier)), words]
+  save([...entries.value.filter((entry) => entry !== old), { room, title, key, rule, versions }])
+}
+
+export const clearLostWords = () => save([])
+
+function card(entry: Entry) {
+  const field = ref<HTMLTextAreaElement>()
+  // Unlike navigator.clipboard, this also works on plain HTTP.
+  const copy = () => (field.value!.select(), document.execCommand('copy'))
+  const dismiss = () => save(entries.value.filter((other) => other !== entry))
+  return h('div', [
+    !openRoom && h('h2', entry.title),
+    h('p', reasons[entry.rule] ?? 'The board did not accept your text. It was:'),
+    h('textarea', { ref: field, readonly: true, rows: 3, value: entry.versions.join('\n'), dir: 'auto', 'aria-label': 'Your words' }),
+    h('div', { class: 'actions' }, [button('Copy', copy, { class: 'primary' }), button('Dismiss', dismiss)]),
+  ])
+}
+
+/** A board shows its own words, and the list of boards shows all. */
+export function lostWords() {
+  const shown = entries.value.filter(({ room }) => !openRoom || room === openRoom)
+  return shown.length > 0 && h('section', { class: 'words', role: 'alert' }, shown.map(card))
+}

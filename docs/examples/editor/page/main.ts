@@ -7,13 +7,13 @@ import { Controls, DeselectAll, type Editor, type EditorResources } from '@woven
 import { WovenCanvas, type WovenCanvasProps } from '@woven-canvas/vue'
 import '@woven-canvas/vue/style.css'
 import type { CanvasStore } from '@woven-ecs/canvas-store'
-import { type Component, createApp, h, ref } from 'vue'
+import { type Component, createApp, h, reactive, ref, watch, watchEffect } from 'vue'
 import type { TokenResponse } from '../server/app'
-import { call, room, roomUrl, tokenFor } from './backend'
-import { boardList, deletedBoard } from './boards'
+import { accessTo, call, room, roomUrl, tokenFor } from './backend'
+import { boardList, deletedBoard, errorPage } from './boards'
 import { cameraOn } from './camera'
 import { historyPanel } from './history'
-import { notify } from './ui'
+import { loadLostWords } from './lost-words'
 import { showStatus } from './status'
 import './style.css'
 
@@ -45,26 +45,36 @@ function mount(props: WovenCanvasProps, join?: (editor: Editor, store: CanvasSto
 
 async function edit() {
   const tokenResponse = await call<TokenResponse>(`${roomUrl}/token`)
-  const { url, user, board } = tokenResponse
-  document.title = board.title
-  if (!tokenResponse.credentials) return void createApp(deletedBoard(tokenResponse)).mount('#app')
+  const { url, user } = tokenResponse
+  const board = reactive(tokenResponse.board)
+  watchEffect(() => (document.title = board.title))
+  if (board.deleted) return void createApp(deletedBoard(tokenResponse)).mount('#app')
 
   async function getToken() {
-    const next = await call<TokenResponse>(`${roomUrl}/token`)
-    if (!next.credentials || next.url !== url) location.reload()
-    return next.credentials ?? null
+    const next = await accessTo(room)
+    if (next?.credentials && next.url === url && next.user.id === user.id) board.title = next.board.title
+    else location.reload()
+    return next?.credentials ?? null
   }
-  createApp(historyPanel(tokenResponse)).mount('#app')
+  const refreshBoard = () => void getToken().catch(() => {})
+
+  loadLostWords(user)
+  createApp(historyPanel(board, user)).mount('#app')
   const access = { url, room, getToken, user: user.id, maxPhotoSide: 1600 }
   const assetProvider = createAssetProvider(access)
   mount(
     { store: { history: true }, assetProvider, editor: { user: { userId: user.id, name: user.name }, readonly: !user.canWrite } },
     (editor, store) => {
       const connection = connect(store, { ...access, editor })
-      showStatus(connection)
+      showStatus(connection, board)
       // Until the room has answered, the rights from the login apply.
       connection.subscribe(({ status, canWrite }) => status !== 'connecting' && status !== 'offline' && setReadonly(editor, !canWrite))
-      connection.subscribe(({ reason }) => reason === 'deleted' && void getToken().catch(notify))
+      connection.subscribe(({ reason }) => reason === 'deleted' && refreshBoard())
+      // The backend announces a new title with an event, which a page misses while it is offline.
+      connection.on('event', (event) => (event as { type?: string } | null)?.type === 'renamed' && refreshBoard())
+      const isOnline = ref(false)
+      connection.subscribe(({ sessions }) => (isOnline.value = sessions > 0))
+      watch(isOnline, (online) => online && refreshBoard())
       return connection
     },
   )
@@ -83,4 +93,4 @@ async function list() {
 }
 
 const at = new URLSearchParams(location.search).get('at')
-await (!room ? list() : at ? preview(at) : edit()).catch(notify)
+await (!room ? list() : at ? preview(at) : edit()).catch((error: Error) => createApp(errorPage(error)).mount('#app'))

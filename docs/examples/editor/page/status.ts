@@ -2,8 +2,9 @@
 
 import type { Reason, Refusal, Room, State } from '@weftsync/weft/browser'
 import { h, shallowRef } from 'vue'
+import type { Board } from '../server/boards'
 import { notify } from './ui'
-import { showLostWords } from './lost-words'
+import { keepLostWords } from './lost-words'
 
 const labels = { connecting: 'Connecting…', saving: 'Saving…', saved: 'Saved', offline: 'Offline', closed: 'Closed' }
 
@@ -29,17 +30,20 @@ const rules: Record<string, string> = {
 
 const state = shallowRef<State>()
 
-function label({ status, reason, unsaved, persistent, canWrite, progress, failing }: State): string {
+function label({ status, reason, unsaved, persistent, canWrite, progress, failing, stalled }: State): string {
   if (reason) return reasons[reason]
   if (failing) return 'The editor is failing: reload the page'
+  const whereabouts = persistent ? 'kept on this device' : 'keep this tab open'
+  if (stalled) return unsaved ? `The server cannot save: ${whereabouts}` : 'The server cannot save'
   if (progress !== undefined) return `Loading… ${Math.round(progress * 100)} %`
-  if (status === 'offline' && unsaved) return persistent ? 'Offline: kept on this device' : 'Offline: keep this tab open'
+  if (status === 'offline' && unsaved) return `Offline: ${whereabouts}`
   return status === 'saved' && !canWrite ? 'View only' : labels[status]
 }
 
-export const statusBadge = () => state.value && h('output', { class: state.value.status, title: state.value.detail }, label(state.value))
+export const statusBadge = () =>
+  state.value && h('output', { class: state.value.stalled ? 'offline' : state.value.status, title: state.value.detail }, label(state.value))
 
-export function showStatus(room: Room) {
+export function showStatus(room: Room, board: Board) {
   // An idle editor computes arrows, which may be refused too. That needs no explanation.
   let userHasActed = false
   let idleTimer: number | undefined
@@ -55,13 +59,14 @@ export function showStatus(room: Room) {
     userHasActed ||= now.unsaved && now.status !== 'saving'
     restartIdleTimer()
   })
-  room.on('refused', ({ rule, file, problem, words }: Refusal) => {
-    if (words) showLostWords(rule, words)
+  room.on('refused', (refusal: Refusal) => {
+    const { rule, file, problem, words } = refusal
+    if (words) keepLostWords(board, refusal)
     else if (file) notify(new Error(`The image was not saved: ${problem}`))
     else if (userHasActed) notify(rules[rule] ?? `That change is not allowed here (rule “${rule}”).`)
   })
-  room.on(
-    'error',
-    ({ file, error }) => file && notify(`An image cannot be sent or loaded just now: ${(error as Error).message}. This page keeps trying.`),
-  )
+  room.on('error', ({ file, error }) => {
+    console.warn(error)
+    if (file) notify('An image cannot be sent or loaded just now. This page keeps trying.')
+  })
 }

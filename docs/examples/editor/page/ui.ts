@@ -14,19 +14,36 @@ export function notify(message: unknown) {
   if (!failed) hideTimer = window.setTimeout(() => (notice.hidden = true), 6000)
 }
 
+/** Runs the action of a button or a form, unless its last one is still under way, and shows a failure. */
+async function run(event: Event, action: () => unknown) {
+  const control = event.currentTarget as HTMLElement
+  if (control.hasAttribute('aria-busy')) return
+  control.setAttribute('aria-busy', 'true')
+  document.getElementById('notice')!.hidden = true
+  try {
+    await action()
+  } catch (error) {
+    notify(error)
+  }
+  control.removeAttribute('aria-busy')
+}
+
+/** The second click of a double click may come after the action has ended, and even hit the button of another row. */
+const isRepeat = (click: MouseEvent) => click.detail > 1
+
 export const button = (content: Parameters<typeof h>[2], action: () => unknown, props = {}) =>
-  h('button', { type: 'button', ...props, onClick: () => void Promise.resolve(action()).catch(notify) }, content)
+  h('button', { type: 'button', ...props, onClick: (click: MouseEvent) => isRepeat(click) || void run(click, action) }, content)
 
 /** A form with one text field. */
 export function textForm(placeholder: string, label: string, submit: (text: string) => Promise<unknown>) {
   function onSubmit(event: Event) {
     event.preventDefault()
     const form = event.target as HTMLFormElement
-    submit(form.querySelector('input')!.value).then(() => form.reset(), notify)
+    void run(event, () => submit(form.querySelector('input')!.value).then(() => form.reset()))
   }
   return h('form', { onSubmit }, [
     h('input', { placeholder, 'aria-label': placeholder, required: true, maxlength: 100 }),
-    h('button', label),
+    h('button', { onClick: (click: MouseEvent) => isRepeat(click) && click.preventDefault() }, label),
   ])
 }
 

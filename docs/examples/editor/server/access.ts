@@ -3,6 +3,7 @@
 import type { Client } from '@weftsync/weft'
 import type { Context } from 'hono'
 import { HTTPException } from 'hono/http-exception'
+import type { Board } from './boards'
 import { identify, managers, type User } from './login'
 
 const tokenPath = /^\/api\/rooms\/[^/]+\/token$/
@@ -16,8 +17,10 @@ async function applyModeration(weft: Client, room: string, user: User): Promise<
   return { ...user, canWrite, canManage: user.canManage && canWrite && (!grant?.role || managers.includes(grant.role)) }
 }
 
-export async function authorize(weft: Client, c: Pick<Context, 'req' | 'header'>, room?: string): Promise<User> {
-  c.header('Cache-Control', 'no-store')
+/** Only those who can bring a deleted board back may see it. */
+export const maySee = (user: User | undefined, board: Board) => user !== undefined && (user.canManage || !board.deleted)
+
+export async function authorize(weft: Client, c: Pick<Context, 'req'>, room?: string): Promise<User> {
   let user = await identify(c.req.raw, room)
   if (!user) throw new HTTPException(401, { message: 'Log in first.' })
   // Weft applies bans and grants to a token itself. While Weft is unreachable, a board must still open.

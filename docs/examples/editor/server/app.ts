@@ -8,11 +8,12 @@ import { bodyLimit } from 'hono/body-limit'
 import { csrf } from 'hono/csrf'
 import { HTTPException } from 'hono/http-exception'
 import { secureHeaders } from 'hono/secure-headers'
-import { authorize } from './access'
+import { authorize, maySee } from './access'
 import { type Board, Boards } from './boards'
 import { asUser, history } from './history'
 import { identify, login, type User } from './login'
 import { Names } from './names'
+import { findBoard, rooms, titleIn } from './rooms'
 
 export interface Config {
   /** Where browsers reach Weft. */
@@ -28,7 +29,7 @@ export interface Config {
 
 /** What the routes below /api/rooms/:room can rely on. */
 export interface InRoom {
-  Variables: { room: string; user: User }
+  Variables: { room: string; user: User; board: Board }
 }
 
 /** The answer to a request for a token. A deleted board has none. */
@@ -40,14 +41,15 @@ export interface TokenResponse {
   board: Board
 }
 
+export interface BoardList {
+  url: string
+  user: User
+  boards: Board[]
+}
+
 const roomName = /^[a-z0-9_-]{1,64}$/
 
-async function titleIn(c: Context): Promise<string> {
-  const { title } = await c.req.json<{ title?: unknown }>()
-  if (typeof title !== 'string' || !title.trim() || title.length > 100)
-    throw new HTTPException(400, { message: 'A title has 1 to 100 characters.' })
-  return title.trim()
-}
+const noSuchBoard = () => new HTTPException(404, { message: 'This board does not exist, or has been deleted.' })
 
 /** Passes on what Weft says about a request. A problem with the key or with Weft is not the user's fault. */
 function errorResponse(error: Error, c: Context) {
@@ -64,18 +66,6 @@ export function createApp(config: Config) {
   const boards = new Boards(config.boardsFile)
   const names = new Names(`${config.boardsFile}.names`)
 
-  /** The list learns of a deletion or a restore a moment late, so this asks Weft. If Weft is unreachable, the user can work offline. */
-  async function isDeleted(room: string): Promise<boolean> {
-    const signal = AbortSignal.timeout(2000)
-    const status = await weft.getRoom({ room }, { signal }).then(
-      () => 200,
-      (error: Partial<WeftError>) => error.status,
-    )
-    if (status === 200) return false
-    const last = status === 404 && (await weft.listHistory({ room, limit: 1 }, { signal }).catch(() => undefined))?.items[0]
-    return last ? ['delete', 'erase'].includes(last.kind) : boards.get(room).deleted === true
-  }
-
   const app = new Hono<InRoom>().onError(errorResponse)
   app.use(secureHeaders({ referrerPolicy: 'same-origin' }))
   app.use(bodyLimit({ maxSize: 1 << 20, onError: (c) => c.text('The limit is 1 MiB.', 413) }))
@@ -87,15 +77,18 @@ export function createApp(config: Config) {
   })
   app.use(csrf())
   app.route('/', login)
+  app.use('/api/*', async (c, next) => {
+    await next()
+    c.header('Cache-Control', 'no-store')
+  })
 
   app.get('/api/boards', async (c) => {
     const user = await authorize(weft, c)
-    const visible = await Promise.all(boards.list().map(async (board) => ((await identify(c.req.raw, board.room)) ? [board] : [])))
-    return c.json({
-      url: config.socketUrl,
-      user,
-      boards: visible.flat().map((board) => ({ ...board, editedBy: names.of(board.editedBy) })),
-    })
+    const visible: Board[] = []
+    for (const board of boards.list()) {
+      if (maySee(await identify(c.req.raw, board.room), board)) visible.push({ ...board, editedBy: names.of(board.editedBy) })
+    }
+    return c.json({ url: config.socketUrl, user, boards: visible } satisfies BoardList)
   })
   app.post('/api/boards', async (c) => {
     const user = await authorize(weft, c)
@@ -105,35 +98,27 @@ export function createApp(config: Config) {
     return c.json(boards.update(room, { title, editedAt: new Date().toISOString() }))
   })
 
+  // A token for an unknown room would create that room, and a deleted room still has its history.
   app.use('/api/rooms/:room/*', async (c, next) => {
     const room = c.req.param('room')
-    if (!roomName.test(room)) throw new HTTPException(400, { message: 'A room name has 1 to 64 of a-z, 0-9, - and _.' })
+    if (!roomName.test(room)) throw noSuchBoard()
+    const user = await authorize(weft, c, room)
+    const board = await findBoard(weft, boards, room)
+    if (!board || !maySee(user, board)) throw noSuchBoard()
     c.set('room', room)
-    c.set('user', await authorize(weft, c, room))
-    names.record(c.var.user)
+    c.set('user', user)
+    c.set('board', board)
+    names.record(user)
     await next()
   })
-  const inRoom = new Hono<InRoom>()
-    .get('/token', async (c) => {
-      const { room, user } = c.var
-      const seconds = config.tokenSeconds
-      const who = { subject: user.id, canWrite: user.canWrite, role: user.role, claims: { name: user.name } }
-      const credentials = (await isDeleted(room)) ? undefined : mintToken({ secret: config.jwtSecret, room, ...who, ttlSeconds: seconds })
-      return c.json({ url: config.socketUrl, credentials, seconds, user, board: boards.get(room) } satisfies TokenResponse)
-    })
-    .put('/title', async (c) => c.json(boards.update(c.var.room, { title: await titleIn(c) })))
-    .post('/delete', async (c) => {
-      await weft.deleteRoom(asUser(c.var))
-      return c.json(boards.update(c.var.room, { deleted: true }))
-    })
-    .post('/undelete', async (c) => {
-      const { room } = c.var
-      const [last] = (await weft.listHistory({ room, limit: 1 })).items
-      if (last?.kind === 'erase') throw new HTTPException(410, { message: 'This board was erased for good.' })
-      if (last?.kind === 'delete') await weft.restoreRoom({ ...asUser(c.var), body: { at: last.from - 1 } })
-      return c.json(boards.update(room, { deleted: false }))
-    })
-  for (const routes of [inRoom, history(weft, names)]) app.route('/api/rooms/:room', routes)
+  app.get('/api/rooms/:room/token', (c) => {
+    const { room, user, board } = c.var
+    const seconds = config.tokenSeconds
+    const who = { subject: user.id, canWrite: user.canWrite, role: user.role, claims: { name: user.name } }
+    const credentials = board.deleted ? undefined : mintToken({ secret: config.jwtSecret, room, ...who, ttlSeconds: seconds })
+    return c.json({ url: config.socketUrl, credentials, seconds, user, board } satisfies TokenResponse)
+  })
+  for (const routes of [rooms(weft, boards), history(weft, names)]) app.route('/api/rooms/:room', routes)
   app.use(serveStatic({ root: 'dist/page' }))
   return app
 }

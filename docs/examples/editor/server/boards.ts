@@ -12,6 +12,8 @@ export interface Board {
   editedAt?: string
   editedBy?: string
   deleted?: boolean
+  /** The entry of an erased board stays, so that no late webhook lists it again, and nobody gets a token for it. */
+  erased?: boolean
   /** The sequence number of the last event that was applied. An event may come twice, and a retried one comes late. */
   sequence?: number
 }
@@ -25,25 +27,27 @@ export class Boards {
     this.byRoom = new Map(stored.map((board) => [board.room, board]))
   }
 
-  get(room: string): Board {
-    return this.byRoom.get(room) ?? { room, title: room }
+  get(room: string): Board | undefined {
+    return this.byRoom.get(room)
   }
 
   /** Lists the boards, beginning with the one that was edited last. */
   list(): Board[] {
-    return [...this.byRoom.values()].sort((a, b) => Date.parse(b.editedAt ?? '0') - Date.parse(a.editedAt ?? '0'))
+    const boards = [...this.byRoom.values()].filter(({ erased }) => !erased)
+    return boards.sort((a, b) => Date.parse(b.editedAt ?? '0') - Date.parse(a.editedAt ?? '0'))
   }
 
   update(room: string, change: Partial<Board>): Board {
-    this.byRoom.set(room, { ...this.get(room), ...change })
+    const board = { room, title: room, ...this.get(room), ...change }
+    this.byRoom.set(room, board)
     writeFileSync(`${this.file}.tmp`, JSON.stringify([...this.byRoom.values()]), { flush: true })
     renameSync(`${this.file}.tmp`, this.file)
-    return this.get(room)
+    return board
   }
 
   apply({ type, timestamp, data }: WebhookEvent) {
     const { room, sequence } = data
-    if (sequence <= (this.get(room).sequence ?? -1)) return
+    if (sequence <= (this.get(room)?.sequence ?? -1)) return
     if (type === 'room.created') this.update(room, { sequence, deleted: false })
     if (type === 'room.deleted') this.update(room, { sequence, deleted: true })
     if (type === 'document.changed') this.update(room, { sequence, editedAt: timestamp, editedBy: data.authors?.map(authorOf)[0] })

@@ -11,7 +11,7 @@ export type History = Omit<Output<'listHistory'>, 'items'> & { items: (Schemas['
 export type Undo = Pick<NonNullable<Input<'revertChanges'>['body']>, 'from' | 'subject'>
 
 /** Begins a call that changes a room. The history and the webhooks then name the user, and not only the API key. */
-export const asUser = ({ room, user }: InRoom['Variables']) => ({ room, 'Weft-On-Behalf-Of': user.id })
+export const asUser = ({ room, user }: Omit<InRoom['Variables'], 'board'>) => ({ room, 'Weft-On-Behalf-Of': user.id })
 
 export function history(weft: Client, names: Names) {
   return new Hono<InRoom>()

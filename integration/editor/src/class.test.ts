@@ -1,0 +1,130 @@
+// Students share a computer, and the example looks after their unsaved work. `go test -run TestEditor` in the parent folder runs it.
+
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import type { Page } from 'playwright-core'
+import { eventually } from './eventually'
+import { keysOf, startExample } from './example'
+import { Person, type Point } from './person'
+import type { Components } from './probe'
+
+const room = 'class'
+
+await test('unsaved work on a shared computer', async (t) => {
+  const rules = readFileSync('../../docs/examples/editor/rules.yaml', 'utf8')
+  const { weft, browser, site, agree } = await startExample(t, rules, { ignoreDefaultArgs: ['--disable-back-forward-cache'] })
+  const patch = (components: Components) => weft.client.patchDocument({ room, body: { documentPatches: [components] } })
+  await weft.client.createRoom({ room })
+  await patch({
+    'task/block': { _exists: true, _version: null, tag: 'sticky-note', position: [700, 100], size: [200, 200], rank: 'a1' },
+    'task/color': { _exists: true, red: 250, green: 220, blue: 90 },
+    'task/text': { _exists: true, content: '<p>Task</p>' },
+    'task/verticalAlign': { _exists: true },
+  })
+  const sam = await Person.open(browser, 'sam', site, 'student', room, 'module')
+  const { page } = sam
+  const words = (page: Page) => page.getByLabel('Your words').evaluateAll((fields: HTMLTextAreaElement[]) => fields.map(({ value }) => value))
+  const goOffline = () => page.evaluate(() => window.board!.room.disconnect())
+  async function edit(point: Point) {
+    await sam.deselect()
+    for (let clicks = 0; clicks < 2; clicks++) await sam.drag(point)
+    return page.locator('[contenteditable=true]:focus')
+  }
+
+  await sam.pick('note')
+  await sam.drag([500, 300])
+  await sam.type('Monday')
+  await sam.deselect()
+  const drawn = await agree(room, [sam], (document) => assert.match(JSON.stringify(document), /Monday/))
+  const ownText = keysOf(drawn, 'sticky-note').find((key) => key !== 'task/block')!.replace('block', 'text')
+
+  await t.test('words that a role refuses are shown, and outlast a reload until they are dismissed', async () => {
+    await goOffline()
+    await (await edit([800, 250])).fill('My long answer')
+    await sam.frames()
+    await page.evaluate(() => window.board!.room.reconnect())
+    await page.getByText('Your role may not change that text').waitFor()
+    await page.keyboard.type('!')
+    await eventually(async () => assert.match((await words(page))[0], /!/))
+    await sam.sendAll()
+    await page.screenshot({ path: '../screenshots/class-role.png' })
+    await sam.reload()
+    const [text, ...others] = await words(page)
+    assert.match(text, /My long answer/)
+    assert.deepEqual(others, [])
+    await page.getByRole('button', { name: 'Dismiss' }).click()
+    await sam.reload()
+    assert.deepEqual(await words(page), [])
+  })
+
+  await t.test('a page whose server does not answer says where the work is', async () => {
+    const tab = await page.context().newPage()
+    let isStalled = false
+    await tab.routeWebSocket(/./, (socket) => {
+      const server = socket.connectToServer()
+      socket.onMessage((message) => (isStalled && !message.includes('"ping"')) || server.send(message))
+    })
+    await tab.goto(page.url())
+    await tab.getByText('Saved').waitFor()
+    await tab.locator('[class*=wov-loading]').first().waitFor({ state: 'detached' })
+    isStalled = true
+    await tab.locator('.wov-toolbar input[type=file]').setInputFiles({ name: 'a.png', mimeType: 'image/png', buffer: await page.screenshot() })
+    await tab.getByText('The server cannot save: kept on this device').waitFor()
+    await tab.setViewportSize({ width: 360, height: 600 })
+    await tab.screenshot({ path: '../screenshots/class-stalled.png' })
+    const header = await tab.locator('#app > header').evaluate((header) => [header.scrollHeight, header.clientHeight])
+    assert.equal(header[0], header[1], 'the status does not fit a phone')
+    isStalled = false
+    await tab.evaluate(() => (window.board!.room.disconnect(), window.board!.room.reconnect()))
+    await tab.getByText('Saved').waitFor()
+    await tab.close()
+  })
+
+  await t.test('words that lose a conflict at a logout are shown if the user stays', async () => {
+    await sam.deselect()
+    await goOffline()
+    await (await edit([420, 220])).fill('Friday')
+    await sam.deselect()
+    await page.getByText('Offline: kept on this device').waitFor()
+    await patch({ [ownText]: { content: '<p>Tuesday</p>' } })
+    await page.getByRole('link', { name: 'Boards' }).click()
+    const asked = page.waitForEvent('dialog').then((dialog) => dialog.dismiss())
+    await page.getByRole('button', { name: 'Log out' }).click()
+    await asked
+    await eventually(async () => assert.deepEqual(await words(page), ['Friday']))
+    await page.screenshot({ path: '../screenshots/class-stay.png' })
+    await page.getByRole('link', { name: 'class' }).click()
+    await sam.loaded()
+    assert.deepEqual(await words(page), ['Friday'])
+  })
+
+  await t.test('after a logout, the other tabs and Back lead to the login, and the next user sees nothing', async () => {
+    const other = await sam.newTab()
+    await other.page.evaluate(() => window.board!.room.disconnect())
+    await other.pick('note')
+    await other.drag([500, 520])
+    await other.type('Secret')
+    await page.getByRole('link', { name: 'Boards' }).click()
+    await page.getByRole('button', { name: 'Log out' }).waitFor()
+    const away = await page.context().newPage()
+    await away.goto(site)
+    await away.getByRole('button', { name: 'Log out' }).waitFor()
+    await away.goto(`${site}/main.css`)
+
+    page.on('dialog', (dialog) => void dialog.accept())
+    await page.getByRole('button', { name: 'Log out' }).click()
+    for (const tab of [page, other.page]) await tab.getByRole('button', { name: 'Enter as a student' }).waitFor()
+    for (const tab of [away, page]) {
+      const before = tab.url()
+      await tab.evaluate(() => history.back())
+      await eventually(() => assert.ok(tab.url() !== before && tab.url().includes('/login.html'), tab.url()))
+    }
+
+    await page.getByLabel('Name').fill('sue')
+    await page.getByRole('button', { name: 'Enter as a student' }).click()
+    await page.getByText('Tuesday').waitFor()
+    assert.deepEqual(await words(page), [])
+    assert.doesNotMatch(await page.evaluate(() => JSON.stringify(localStorage)), /Friday/)
+  })
+})
