@@ -138,7 +138,8 @@ export const browserPlatform = (): Platform => ({
     function onBeforeUnload(event: BeforeUnloadEvent) {
       if (!shouldAsk()) return
       event.preventDefault()
-      event.returnValue = true // Chrome before 119 needs this
+      // eslint-disable-next-line tscompat/tscompat -- Chrome before 119 ignores preventDefault, and asks only if this is a string
+      event.returnValue = 'unsaved'
     }
     globalThis.addEventListener?.('beforeunload', onBeforeUnload, { signal })
   },
