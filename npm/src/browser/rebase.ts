@@ -197,7 +197,10 @@ export function withWords(edit: Edit, refusals: Refusal[]): Refusal[] {
     if (!field || typeof text !== 'string' || !refusesText(refusal, field) || reported.has(refusal.key)) return refusal
     reported.add(refusal.key)
     const words = stripMarkup(text, field)
-    return words ? { ...refusal, words } : refusal
+    // The editor rewrites the markup of a text that is merely opened.
+    const base = edit.bases?.[refusal.key]?.[field.name]
+    const isUnchanged = typeof base === 'string' && stripMarkup(base, field) === words
+    return words && !isUnchanged ? { ...refusal, words } : refusal
   })
 }
 
