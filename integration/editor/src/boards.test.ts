@@ -167,6 +167,7 @@ await test("the example's boards", async (t) => {
     await assert.rejects(weft.client.getDocument({ room, at: String(timestamp) }))
     await weft.client.createRoom({ room })
     assert.deepEqual(await photos(), [])
+    await assertHidden('teacher', room, timestamp)
   })
 
   for (const person of [tess, sam]) assert.deepEqual(person.errors, [])

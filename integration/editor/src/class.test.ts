@@ -39,6 +39,13 @@ await test('unsaved work on a shared computer', async (t) => {
   const drawn = await agree(room, [sam], (document) => assert.match(JSON.stringify(document), /Monday/))
   const ownText = keysOf(drawn, 'sticky-note').find((key) => key !== 'task/block')!.replace('block', 'text')
 
+  await t.test("opening the teacher's note without typing loses no words", async () => {
+    await (await edit([800, 250])).waitFor()
+    await sam.deselect()
+    await sam.sendAll()
+    assert.deepEqual(await words(page), [])
+  })
+
   await t.test('words that a role refuses are shown, and outlast a reload until they are dismissed', async () => {
     await goOffline()
     await (await edit([800, 250])).fill('My long answer')

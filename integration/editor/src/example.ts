@@ -31,7 +31,6 @@ export async function startExample(t: TestContext, rules: string, launch: Launch
   const broken = () => brokenRules(weft.apiUrl, weft.apiKey)
 
   async function open(t: TestContext, name: string, room: string): Promise<Person> {
-    await weft.client.createRoom({ room })
     const person = await Person.open(browser, name, site, 'writer', room)
     t.after(async () => {
       await person.page.screenshot({ path: `../screenshots/rules-${room}-${name}.png`, timeout: 10_000 }).finally(() => person.page.context().close())

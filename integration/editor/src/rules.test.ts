@@ -16,6 +16,7 @@ const texts = (document: Components) => Object.values(document).flatMap(({ conte
 
 await test('the editor under the preset', async (t) => {
   const { weft, rulesFile, broken, open, agree } = await startExample(t, preset)
+  for (const room of ['tools', 'harm', 'repair']) await weft.client.createRoom({ room })
 
   function call(method: string, path: string, body?: object) {
     return fetch(weft.apiUrl + path, { method, headers: { Authorization: `Bearer ${weft.apiKey}`, 'Content-Type': 'application/json' }, body: JSON.stringify(body) })
