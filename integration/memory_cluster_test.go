@@ -56,7 +56,7 @@ func TestMemoryClusterWithMoreRoomsThanFit(t *testing.T) {
 	_, port, _ := strings.Cut(at, ":")
 	launch(t, "redis", exec.Command(redis, "--bind", "127.0.0.1", "--port", port, "--dir", t.TempDir(), "--save", ""), "")
 	start := func(name, gossip string, limit int) *server {
-		s := launchWeftIn(t, "--redis-url", "redis://"+at, "--node-name", name, "--gossip-listen", gossip,
+		s := launchWeftIn(t, "--redis-url", "redis://"+at, "--redis-volatile", "--node-name", name, "--gossip-listen", gossip,
 			"--peer-listen", "127.0.0.1:0", "--join", seed, "--memory-limit", fmt.Sprint(limit))
 		awaitReady(t, s)
 		return s

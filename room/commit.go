@@ -21,7 +21,8 @@ type commit struct {
 }
 
 // awaitDurable waits until a request may be answered. No client resends a backend's change after a crash, so the change
-// must be durable first. Any other answer must not reveal a change that would be lost if the process ended.
+// must be durable first. Any other answer waits for the log's write, so it reveals no change that a crash would lose,
+// unless the log fails: rooms stay readable then.
 func (r *Room) awaitDurable(ctx context.Context, q *request.Request, a *request.Answer) error {
 	r.mu.Lock()
 	last := r.log.Last()

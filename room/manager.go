@@ -178,6 +178,7 @@ type Manager struct {
 
 	calling sync.Map // the [*callbacks] whose goroutine runs
 
+	heldBytes   atomic.Int64    // see maxHeldBytes
 	serving     context.Context // ends when the manager begins to close
 	stopServing context.CancelFunc
 

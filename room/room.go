@@ -74,9 +74,10 @@ type Room struct {
 
 	weight driver.Weight
 
-	log             *wal.Writer // nil without a write-ahead log
-	releasing       bool        // a task opens the gates
-	drainTimedOutAt int64       // see drainGatesLocked
+	log             *wal.Writer   // nil without a write-ahead log
+	held            []heldMessage // oldest first
+	releasing       bool          // a task opens the gates
+	drainTimedOutAt int64         // see drainGatesLocked
 
 	gone        atomic.Pointer[goneRoom] // nil unless the storage has returned ErrGone; set with mu held
 	saver       saver
@@ -93,6 +94,7 @@ type subscriber struct {
 	closed bool // the socket is closed; messages are dropped until it leaves
 	growth budget.Growth
 	gate   *gate // nil unless messages wait for the write-ahead log
+	held   int   // how many of its messages wait for space on the disk
 }
 
 func newRoom(m *Manager, id string, p *prepared) *Room {
@@ -170,7 +172,7 @@ func (r *Room) Connect(o ConnectOptions) (Session, error) {
 		joined := SessionAdded{Room: r.id, Session: s.Session, Client: o.Client, Present: len(r.order)}
 		r.callbacks.Add(func() { r.config.OnSessionJoined(joined) })
 	}
-	return &localSession{r, s}, nil
+	return &localSession{room: r, subscriber: s}, nil
 }
 
 // unlock unlocks the room and then starts the pending callbacks.
@@ -280,6 +282,7 @@ func (r *Room) leaveLocked(s *subscriber, why Cause) {
 	delete(r.subscribers, s.Session)
 	r.order = slices.DeleteFunc(r.order, func(x *subscriber) bool { return x == s })
 	r.dropBacklog(s)
+	r.dropHeldLocked(s)
 	r.manager.stats.sessions.Add(-1)
 	if effects, err := r.tryApply(&engine.Event{Kind: engine.Leave, Session: s.Session, Cause: why, Now: Clock(time.Now())}); err == nil {
 		for i := range effects {

@@ -53,6 +53,7 @@ type LeavesFor interface{ LeaveFor(why Cause) }
 type localSession struct {
 	room       *Room
 	subscriber *subscriber
+	mustHold   bool // Handle has left the message to Receive
 }
 
 func (s *localSession) ID() string                 { return s.subscriber.Session }
@@ -65,7 +66,10 @@ func (s *localSession) MovingCursors() int { return s.room.cursors.Moving() }
 
 func (s *localSession) Receive(text []byte) {
 	s.room.manager.tracer.Note(s.room.id, s.subscriber.Session, trace.In, text)
-	s.room.inbound.Receive(s, &s.subscriber.Intake, text)
+	if taken := s.room.inbound.Receive(s, &s.subscriber.Intake, text); s.mustHold {
+		s.mustHold = false
+		s.hold(taken)
+	}
 }
 
 // The following methods implement [driver.InboundSession].
@@ -78,30 +82,39 @@ func (s *localSession) Describe() (roomID, session, client string) {
 	return s.room.id, s.subscriber.Session, client
 }
 
-// Handle applies a message.
+// Handle applies a message, unless it must be held.
 func (s *localSession) Handle(m *protocol.Message, receivedAt time.Time) bool {
 	r := s.room
 	r.manager.stats.Received.Add(1)
 	r.callbacks.Wait(r.manager.ctx.Done())
 	if len(m.Document.Patches) > 0 {
-		_ = r.log.Admit(r.manager.serving) // it fails only when the room is about to close
+		_ = r.log.AdmitOrHold(r.manager.serving) // it fails only when the room is about to close
 	}
 	r.mu.Lock()
 	defer r.unlock()
+	if r.mustHoldLocked(s.subscriber, m) {
+		s.mustHold = true
+	} else {
+		r.receiveLocked(s.subscriber, m, receivedAt)
+	}
+	return true
+}
+
+// receiveLocked applies a session's message.
+func (r *Room) receiveLocked(from *subscriber, m *protocol.Message, receivedAt time.Time) {
 	if r.closed {
-		return true
+		return
 	}
 	before, held := r.state.Version().Timestamp, r.weight.Total()
-	r.applyLocked(&engine.Event{Kind: engine.Received, Session: s.subscriber.Session, Message: m, Now: Clock(time.Now())})
+	r.applyLocked(&engine.Event{Kind: engine.Received, Session: from.Session, Message: m, Now: Clock(time.Now())})
 	if m.IsEdit() {
 		edit := timedEdit{receivedAt: receivedAt, applied: r.applied}
 		if now := r.state.Version().Timestamp; now != before {
 			edit.timestamp = now
 		}
-		r.timeLocked(s.subscriber, edit)
+		r.timeLocked(from, edit)
 	}
-	r.grewLocked(s.subscriber, r.weight.Total()-held)
-	return true
+	r.grewLocked(from, r.weight.Total()-held)
 }
 
 // Regrant changes the session's grant.

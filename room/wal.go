@@ -134,8 +134,8 @@ func (n *nodeLog) configAt(place string, info wal.StorageInfo) wal.Config {
 	}
 	c := &n.manager.config
 	config := wal.Config{
-		StorageInfo: info, Logger: c.Logger, Memory: c.Budget.Limit() / replayShare,
-		RequestCheckpoint: n.expedite, RetrySaves: n.retrySaves, SaveAll: n.saveAll, HasSaves: n.hasSaves,
+		StorageInfo: info, Logger: c.Logger, Memory: c.Budget.Limit() / replayShare, SharesDisk: place == wal.InStorage,
+		RequestCheckpoint: n.expedite, Resume: n.resume, SaveAll: n.saveAll, HasSaves: n.hasSaves,
 	}
 	if c.Timings.WALSync != nil {
 		config.Synced = c.Timings.WALSync.Observe
@@ -149,9 +149,11 @@ func (n *nodeLog) expedite(id string) {
 	}
 }
 
-func (n *nodeLog) retrySaves() {
+// resume lets the rooms go on after a full disk.
+func (n *nodeLog) resume() {
 	for _, r := range n.manager.live() {
 		r.saver.retryNow()
+		r.releaseHeld()
 	}
 }
 

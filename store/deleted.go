@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/filestore"
@@ -15,7 +16,7 @@ import (
 )
 
 // deletedName is the folder in an export that has the last exported content of deleted rooms. It is a data folder itself, and
-// whatever reads the export ignores it.
+// whatever reads the export ignores it. A room's further deletions go to its subfolders 2, 3 and so on.
 const deletedName = ".weft.deleted"
 
 // KeepDeleted is for an export that is about to save next over an earlier export's file, which may be the room's only copy.
@@ -30,13 +31,8 @@ func (f *File) KeepDeleted(ctx context.Context, id string, next *room.Snapshot) 
 		return "", err
 	}
 	defer f.running.Done()
-	path = filepath.Join(f.dir, deletedName, f.names.name(id))
 	if next.Erased() != 0 {
-		kept, err := f.peek(ctx, path)
-		if err == nil && (kept == nil || kept.Erased() < next.Erased()) {
-			err = f.Purge(ctx, id)
-		}
-		if err != nil {
+		if err := f.purge(ctx, id, next.Erased()); err != nil {
 			return "", err
 		}
 	}
@@ -44,10 +40,39 @@ func (f *File) KeepDeleted(ctx context.Context, id string, next *room.Snapshot) 
 	if old == nil || old.Erased() < next.Erased() || !isLostToDeletion(old, next) {
 		return "", err
 	}
+	path = f.unusedDeletedPath(id)
 	if err := f.moveToDeleted(ctx, id, old.Erased(), path); err != nil {
 		return "", fmt.Errorf("the deleted room's earlier export cannot be moved to %s: %w", path, err)
 	}
 	return path, nil
+}
+
+// unusedDeletedPath returns a place for a deleted room's file that replaces no earlier copy.
+func (f *File) unusedDeletedPath(id string) string {
+	dir := filepath.Join(f.dir, deletedName)
+	path := filepath.Join(dir, f.names.name(id))
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(path); err != nil {
+			return path
+		}
+		path = filepath.Join(dir, strconv.Itoa(n), f.names.name(id))
+	}
+}
+
+// deletedFolders returns the data folders that may have copies of deleted rooms.
+func (f *File) deletedFolders() ([]string, error) {
+	top := filepath.Join(f.dir, deletedName)
+	entries, err := os.ReadDir(top)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	dirs := []string{top}
+	for _, entry := range entries {
+		if _, err := strconv.Atoi(entry.Name()); err == nil && entry.IsDir() {
+			dirs = append(dirs, filepath.Join(top, entry.Name()))
+		}
+	}
+	return dirs, err
 }
 
 // peek reads a room's file without counting the room as served. It returns nil, nil if the file is missing or malformed.
@@ -106,12 +131,12 @@ func (f *File) moveToDeleted(ctx context.Context, id string, erased int64, path 
 	if err := marker.Close(); err != nil {
 		return err
 	}
-	from, to := filestore.Of(f).Room(id, erased), f.deletedFiles().Room(id, erased)
+	from, to := filestore.Of(f).Room(id, erased), filestore.Of(filesIn(dir, f)).Room(id, erased)
 	uploads, err := from.All(ctx)
 	if err != nil {
 		return err
 	}
-	if err := to.Clear(ctx); err != nil { // those of an earlier deletion may have the same ids
+	if err := to.Clear(ctx); err != nil { // an interrupted attempt may have left some
 		return err
 	}
 	for _, upload := range uploads {
@@ -126,9 +151,4 @@ func (f *File) moveToDeleted(ctx context.Context, id string, erased int64, path 
 		return err
 	}
 	return nil
-}
-
-// deletedFiles returns the uploads of the deleted rooms.
-func (f *File) deletedFiles() *filestore.Store {
-	return filestore.Of(filesIn(filepath.Join(f.dir, deletedName), f))
 }

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/osfile"
 	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
@@ -112,10 +113,7 @@ type File struct {
 }
 
 // HasSpace implements [room.Spacious]. It keeps 5% of the disk free for existing rooms.
-func (s *File) HasSpace(bytes int64) bool {
-	free, all := spaceIn(s.dir)
-	return all == 0 || free-bytes >= all/20
-}
+func (s *File) HasSpace(bytes int64) bool { return osfile.HasSpace(s.dir, bytes) }
 
 // NewFile opens a folder of rooms, creating it if necessary. It locks the folder, checks that it is
 // writable, and removes temporary files left by a process that died during a save. Errors are

@@ -7,6 +7,8 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+
+	"github.com/weftsync/weft/internal/filestore"
 )
 
 // Purge implements [room.Purger]. It removes the room's file under the published server's name, one that
@@ -16,18 +18,49 @@ func (f *File) Purge(ctx context.Context, id string) error {
 		return err
 	}
 	defer f.running.Done()
-	paths := []string{filepath.Join(f.dir, displacedName, fileName(id)), filepath.Join(f.dir, deletedName, f.names.name(id))}
-	if name := publishedName(id); name != "" {
-		paths = append(paths, filepath.Join(f.dir, name))
+	return f.purge(ctx, id, math.MaxInt64)
+}
+
+// purge is [File.Purge], but spares the copies of a deleted room that were made since the erasure with a timestamp.
+func (f *File) purge(ctx context.Context, id string, erased int64) error {
+	err := f.removeDurably(filepath.Join(f.dir, displacedName, fileName(id)))
+	if name := publishedName(id); name != "" && err == nil {
+		err = f.removeDurably(filepath.Join(f.dir, name))
 	}
-	for _, path := range paths {
-		err := os.Remove(path)
-		if err == nil {
-			err = f.disk.syncFolder(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	dirs, err := f.deletedFolders()
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		path := filepath.Join(dir, f.names.name(id))
+		kept, err := f.peek(ctx, path)
+		if err != nil {
+			return err
 		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) && !isUnsupported(err) && !refusesName(path, err) {
+		if kept != nil && kept.Erased() >= erased {
+			continue
+		}
+		if err := f.removeDurably(path); err != nil {
+			return err
+		}
+		if err := filestore.Of(filesIn(dir, f)).Erase(ctx, id, math.MaxInt64); err != nil {
 			return err
 		}
 	}
-	return f.deletedFiles().Erase(ctx, id, math.MaxInt64)
+	return nil
+}
+
+// removeDurably removes a file if it exists.
+func (f *File) removeDurably(path string) error {
+	err := os.Remove(path)
+	if err == nil {
+		err = f.disk.syncFolder(filepath.Dir(path))
+	}
+	if errors.Is(err, fs.ErrNotExist) || isUnsupported(err) || refusesName(path, err) {
+		return nil
+	}
+	return err
 }

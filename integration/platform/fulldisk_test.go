@@ -158,6 +158,58 @@ func TestFullDisk(t *testing.T) {
 		d.run("delete input", "")
 		d.awaitAcks(ada)
 	})
+	t.Run("a room is deleted after others have taken the freed space", func(t *testing.T) {
+		d := startOnSmallDisk(t, weft, false)
+		d.run("import input.json", largeRoom)
+		ada := d.draw()
+		d.fill()
+		d.awaitFull()
+		d.filler += "2"
+		d.fill()
+		d.run("delete input", "")
+		d.awaitAcks(ada)
+	})
+	t.Run("uploads leave an archive space for edits", func(t *testing.T) {
+		d := startOnSmallDisk(t, weft, true)
+		for n := 0; ; n++ {
+			url := fmt.Sprintf("http://%s/v1/rooms/album/files/photo-%d", d.Admin, n)
+			request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, url, strings.NewReader(large[:100<<10]))
+			must(t, err)
+			response, err := http.DefaultClient.Do(request)
+			must(t, err)
+			must(t, response.Body.Close())
+			if response.StatusCode == http.StatusInsufficientStorage {
+				break
+			} else if response.StatusCode != http.StatusCreated {
+				t.Fatalf("upload %d: %s", n, response.Status)
+			}
+		}
+		d.draw()
+	})
+	t.Run("a closed socket's edit does not overwrite later ones", func(t *testing.T) {
+		d := startOnSmallDisk(t, weft, false)
+		d.draw()
+		d.fill()
+		d.awaitFull()
+		const sockets = 30 // more than a client may have at once
+		var conn *canvas.Conn
+		for n := range sockets {
+			if conn != nil {
+				must(t, conn.CloseNow())
+			}
+			conn, err = canvas.Dial(t.Context(), canvas.URL("ws://"+d.Addr, "board", "bob", "token"))
+			must(t, err)
+			must(t, conn.Send(t.Context(), canvas.Hello))
+			must(t, conn.Send(t.Context(), fmt.Sprintf(`{"type":"patch","messageId":"m","documentPatches":[{"n/Note":{"_exists":true,"try":"try-%d"}}]}`, n)))
+			poll.Until(t, "earlier sockets to leave", func() bool { return strings.Count(d.get("/v1/rooms/board/sessions"), `"bob"`) == 1 })
+		}
+		defer func() { _ = conn.CloseNow() }()
+		must(t, os.Remove(d.filler))
+		must(t, conn.Edit(t.Context(), "last", `[{"last/Note":{"_exists":true}}]`))
+		if document := d.get("/v1/rooms/board/document"); !strings.Contains(document, fmt.Sprintf(`"try-%d"`, sockets-1)) {
+			t.Errorf("the room lacks the last try: %s", document[max(0, len(document)-500):])
+		}
+	})
 	t.Run("an idle node deletes a room", func(t *testing.T) {
 		d := startOnSmallDisk(t, weft, false)
 		d.run("import input.json", largeRoom)

@@ -11,14 +11,23 @@ func (w *Writer) Admit(ctx context.Context) error {
 	return l.await(ctx, func() bool { return !l.isQueueFullLocked() && !l.diskFull && !l.isAtSizeLimitLocked(w.room) })
 }
 
+// AdmitOrHold is [Writer.Admit] for a caller that holds the change itself while [Writer.IsDiskFull].
+func (w *Writer) AdmitOrHold(ctx context.Context) error {
+	if w == nil {
+		return nil
+	}
+	l := w.log
+	return l.await(ctx, func() bool { return l.diskFull || !l.isQueueFullLocked() && !l.isAtSizeLimitLocked(w.room) })
+}
+
 // AdmitRemoval is [Writer.Admit] for a deletion or a ban, which does not wait for space. If the disk is full, it frees the ballast.
 func (w *Writer) AdmitRemoval(ctx context.Context) error {
 	if w == nil {
 		return nil
 	}
 	l := w.log
-	if l.folder != nil && isDiskFull(l.folder.dir) {
-		l.dropBallast()
+	if l.ballast.freeForRemoval() {
+		l.setDiskFull()
 	}
 	return l.await(ctx, func() bool { return !l.isQueueFullLocked() })
 }

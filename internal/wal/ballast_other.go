@@ -7,6 +7,6 @@ import (
 	"os"
 )
 
-func allocateBallast(string) (*os.File, error) { return nil, errors.ErrUnsupported }
+func openBallast(string) (*os.File, error) { return nil, errors.ErrUnsupported }
 
-func isDiskFull(string) bool { return false }
+func allocate(*os.File, int64) error { return errors.ErrUnsupported }

@@ -25,7 +25,8 @@ const (
 func (l *Log) writeToFolder(ctx context.Context, b *batch) error {
 	began := time.Now()
 	err := l.folder.Append(ctx, b.segment.number, b.offset, b.data)
-	if osfile.IsDiskFull(err) && l.dropBallast() {
+	if osfile.IsDiskFull(err) && l.ballast.freeForEdits() {
+		l.setDiskFull()
 		err = l.folder.Append(ctx, b.segment.number, b.offset, b.data)
 	}
 	if errors.Is(err, errTaken) {

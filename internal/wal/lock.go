@@ -45,7 +45,7 @@ func isForeign(owner []byte, id string) bool {
 }
 
 func errInUse(dir string) error {
-	return fmt.Errorf("%w: another process uses the folder %q: give each server its own folder, also a server on a copy of the rooms", ErrUnfit, dir)
+	return fmt.Errorf("%w: another process uses the folder %q: give each server its own data folder or log folder, also a server on a copy of the rooms", ErrUnfit, dir)
 }
 
 func errForeign(dir string) error {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
 	"sync"
 	"sync/atomic"
 
@@ -27,9 +26,10 @@ var errClosed = errors.New("the write-ahead log is closed")
 // If a folder fails, the log goes on without the record, and the room's clients wait for an early save instead. A commit
 // to a database is repeated until it succeeds.
 type Log struct {
-	config Config
-	folder *Folder // nil for a database
-	tails  *Tails  // of earlier processes; a room is removed when it is saved
+	config  Config
+	folder  *Folder  // nil for a database
+	ballast *ballast // may be nil
+	tails   *Tails   // of earlier processes; a room is removed when it is saved
 
 	// These channels wake the tasks.
 	appended  chan struct{} // for writeLoop: a record is queued
@@ -67,8 +67,7 @@ type Log struct {
 	lag      lag
 	progress chan struct{} // closed and replaced after each write, sync and trim
 
-	ballast  *os.File // nil for a database, and while diskFull is set
-	diskFull bool     // edits wait until the ballast fits again
+	diskFull bool // edits wait until the ballast fits again
 
 	failure  error // nil while the log works; in a folder, the marker is absent while it is set
 	failures int64 // how many there have been

@@ -46,7 +46,7 @@ func newNode(t *testing.T) *node {
 
 func (n *node) tryStart(segmentBytes int64) (err error) {
 	n.logged, n.home.Segments = new(program.Log), NewFolder(n.dir)
-	n.Log, err = Open(n.t.Context(), Config{StorageInfo: n.home, Logger: slog.New(slog.NewTextHandler(n.logged, nil)), segmentBytes: segmentBytes, Memory: n.memory, RetrySaves: func() {}, RequestCheckpoint: func(room string) {
+	n.Log, err = Open(n.t.Context(), Config{StorageInfo: n.home, Logger: slog.New(slog.NewTextHandler(n.logged, nil)), segmentBytes: segmentBytes, Memory: n.memory, Resume: func() {}, RequestCheckpoint: func(room string) {
 		select {
 		case n.checkpointRequests <- room:
 		default:
@@ -71,7 +71,7 @@ func (l *Log) kill() {
 		l.tasks.Wait()
 		_ = l.flush(context.Background()) // on a busy machine, an append may not have waited for its write
 		l.folder.close()
-		_ = l.ballast.Close()
+		l.ballast.close()
 	})
 }
 

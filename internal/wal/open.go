@@ -19,14 +19,16 @@ type Config struct {
 	Logger      *slog.Logger
 	// RequestCheckpoint asks for a checkpoint of a room soon, because the log is large or failing. It must not wait for it.
 	RequestCheckpoint func(room string)
-	// RetrySaves asks to repeat failed saves at once, because the disk has space again. It must not wait for them.
-	RetrySaves func()
+	// Resume says that the disk has space again, so held edits and failed saves can go on. It must not wait for saves.
+	Resume func()
 	// SaveAll makes sure that the storage has every loaded room, after [ErrLost]. Clients wait meanwhile.
 	SaveAll func(context.Context)
 	// HasSaves reports whether the storage still has some saves, after [ErrRestarted].
 	HasSaves func(context.Context, []Save) bool
 	// Synced gets the duration of each sync or commit. It may be nil.
 	Synced func(seconds float64)
+	// SharesDisk says that a folder is on the storage's disk, so that no room can be saved once it is full.
+	SharesDisk bool
 	// Memory bounds the bytes of records that wait in memory for their replay. 0 means no bound.
 	Memory int64
 
@@ -94,7 +96,10 @@ func Open(ctx context.Context, c Config) (_ *Log, err error) {
 	if err := l.mark(ctx, markedOpen); err != nil && l.folder == nil { // a node starts on a full disk
 		return nil, err
 	}
-	l.restoreBallast()
+	if l.folder != nil && c.SharesDisk {
+		l.ballast = newBallast(l.folder.dir)
+		l.restoreBallast()
+	}
 	ctx, l.stop = context.WithCancel(context.WithoutCancel(ctx))
 	for _, task := range []func(context.Context){l.writeLoop, l.syncLoop, l.monitorLoop, l.trimLoop} {
 		l.tasks.Go(func() { task(ctx) })
@@ -166,7 +171,7 @@ func (l *Log) Close(ctx context.Context) (err error) {
 		if l.folder != nil {
 			l.folder.close()
 		}
-		_ = l.ballast.Close() // it is empty, or nil
+		l.ballast.close()
 	})
 	return err
 }

@@ -44,7 +44,7 @@ func (l *Log) trimLoop(ctx context.Context) {
 		err := l.trim(limited, l.trimModeFor(status))
 		if l.restoreBallast() {
 			log.Info("the disk has space again, and edits go on")
-			l.config.RetrySaves()
+			l.config.Resume()
 			status.Err = nil
 		}
 		if unmarked {

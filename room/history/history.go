@@ -122,7 +122,7 @@ func (h *History) Document(ctx context.Context, room string, at Moment, keys ...
 		return nil, err
 	}
 	defer t.end()
-	s, err := t.document(ctx, o, at, 1)
+	s, err := t.documentForRead(ctx, o, at, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -160,11 +160,11 @@ func (h *History) Changes(ctx context.Context, room string, since, until Moment)
 	defer t.end()
 	from := new(Snapshot)
 	if !since.IsZero() && since != Timestamp(0) && !o.precedes(since) {
-		if from, err = t.document(ctx, o, since, 1); err != nil {
+		if from, err = t.documentForRead(ctx, o, since, 1); err != nil {
 			return Difference{}, err
 		}
 	}
-	to, err := t.document(ctx, o, until, 2)
+	to, err := t.documentForRead(ctx, o, until, 2)
 	switch {
 	case err != nil:
 		return Difference{}, err

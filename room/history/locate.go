@@ -75,6 +75,15 @@ func (o Outline) nearer(at Moment, kept *Snapshot) (id string) {
 	return id
 }
 
+// documentForRead is [task.document] for a moment that a user has typed. A Unix time that was passed as a timestamp would
+// mean the empty room before its first change, so it is refused.
+func (t *task) documentForRead(ctx context.Context, o Outline, at Moment, copies int) (*Snapshot, error) {
+	if at.unit == timestamps && unixTime(at.value) && at.value < o.Latest.Timestamp {
+		return t.documentForWrite(ctx, o, at, copies)
+	}
+	return t.document(ctx, o, at, copies)
+}
+
 // documentForWrite is [task.document] for a write. The timestamp just before a change counts as valid.
 func (t *task) documentForWrite(ctx context.Context, o Outline, at Moment, copies int) (*Snapshot, error) {
 	s, err := t.document(ctx, o, at, copies)

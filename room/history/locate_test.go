@@ -32,6 +32,19 @@ func TestWritesTakeOnlyTimestampsThatTheRoomHad(t *testing.T) {
 	}
 }
 
+func TestReadsRefuseAUnixTimeAsATimestamp(t *testing.T) {
+	s := newSite(t)
+	must(s.host.Create(s.ctx, "i", must(room.ParseSnapshot([]byte(`{"timestamp":1,"state":{"a/N":{"x":1}}}`)))))
+	must(s.host.Write(s.ctx, "i", room.Write{Patches: []byte(`[{"a/N":{"x":2}}]`)})) // it skips far ahead
+	for _, n := range []int64{time.Now().Unix(), time.Now().UnixMilli()} {
+		_, reading := s.Document(s.ctx, "i", history.Timestamp(n))
+		_, comparing := s.Changes(s.ctx, "i", history.Timestamp(n), history.Moment{})
+		if !errors.Is(reading, history.ErrNoTimestamp) || !errors.Is(comparing, history.ErrNoTimestamp) {
+			t.Errorf("with %d: %v, and %v", n, reading, comparing)
+		}
+	}
+}
+
 func TestThinnedMomentsAreNamedAndVersionsStayExact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, config := t.Context(), archive.Config{Backend: new(archivetest.Memory), Retention: time.Minute}

@@ -103,6 +103,12 @@ func Open(ctx context.Context, c Config) (*Archive, error) {
 	return a, nil
 }
 
+// HasSpace implements [room.Spacious]. Only a folder knows its space.
+func (a *Archive) HasSpace(bytes int64) bool {
+	backend, knows := a.store.Backend.(room.Spacious)
+	return !knows || backend.HasSpace(bytes)
+}
+
 // ID returns the archive's random id. A copy has the id of its original.
 func (a *Archive) ID() string { return a.store.ID }
 

@@ -211,6 +211,9 @@ func (s *Single) write(ctx context.Context, id string, u Update, write func(cont
 	return err
 }
 
+// HasSpace implements [room.Spacious].
+func (s *Single) HasSpace(bytes int64) bool { return s.archive.HasSpace(bytes) }
+
 // Purge implements [room.Purger].
 func (s *Single) Purge(ctx context.Context, id string) error { return s.archive.Sweep(ctx, id) }
 

@@ -291,10 +291,10 @@ func (c *roomCheck) unseen(last int64) (unseen, leaps int) {
 	for _, t := range append(c.timestamps(last), last+1) {
 		passed := t - before - 1
 		before = t
-		if c.leaps(t-passed-1, t) {
-			leaps++
-		} else {
+		if from := t - passed - 1; !c.leaps(from, t) {
 			unseen += int(passed)
+		} else if from > 0 { // a new room starts from the clock, which is no resumption
+			leaps++
 		}
 	}
 	return unseen, leaps

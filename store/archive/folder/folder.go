@@ -57,6 +57,9 @@ func Create(dir string) (*Backend, error) {
 	return Open(dir)
 }
 
+// HasSpace reports whether the bytes would leave 5% of the disk free for existing rooms.
+func (b *Backend) HasSpace(bytes int64) bool { return osfile.HasSpace(b.dir, bytes) }
+
 // create makes a folder and its parents durably.
 func create(dir string) error {
 	parent := filepath.Dir(dir)

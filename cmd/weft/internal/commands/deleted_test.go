@@ -39,6 +39,33 @@ func TestExportKeepsADeletedRoomUntilItIsErased(t *testing.T) {
 	}
 }
 
+func TestExportKeepsEachDeletionOfARoom(t *testing.T) {
+	s, backup := weft.Start(t, nil, "--dev"), t.TempDir()
+	exportAndDelete := func() string {
+		on(t, s, "export", "--dir", backup)
+		on(t, s, "delete", "board")
+		return on(t, s, "export", "--dir", backup)
+	}
+	addPhoto(t, s, "board")
+	exportAndDelete()
+	answers(t, 201, "PUT", "http://"+s.Admin+"/v1/rooms/board", `{"timestamp":0,"state":{"stray/Note":{"_exists":true}}}`)
+	contains(t, exportAndDelete(), filepath.Join(".weft.deleted", "2", "board.json"))
+	on(t, s, "restore", "board", "--file", filepath.Join(backup, ".weft.deleted", "board.json"))
+	hasPhoto(t, s, "board")
+
+	third := filepath.Join(backup, ".weft.deleted", "3", "board.json")
+	contains(t, exportAndDelete(), third)
+	on(t, s, "restore", "board", "--file", third)
+	hasPhoto(t, s, "board")
+
+	on(t, s, "delete", "board", "--erase")
+	on(t, s, "export", "--dir", backup)
+	hasNoContent(t, backup)
+	if left, _ := filepath.Glob(filepath.Join(backup, ".weft.deleted", "*", "*.json")); len(left) > 0 {
+		t.Errorf("the folder still has %q", left)
+	}
+}
+
 func hasNoContent(t *testing.T, dir string) {
 	t.Helper()
 	photoIsIn(t, dir, false)

@@ -119,7 +119,7 @@ func (o *Server) Table() Table {
 				Usage: "how long a room without clients stays in memory"},
 		}},
 		{"Archive", append(o.Archive.Settings("archive-url", "keep rooms in this archive, which `weft archive init` creates: "+ArchiveURLs+
-			". One node then needs no data folder, and a cluster keeps in Redis only the rooms in use"),
+			". One node then keeps only the log of a bucket in its data folder, and a cluster keeps in Redis only the rooms in use"),
 			&Setting{Name: "archive-interval", Kind: Duration(&shared.ArchiveInterval, minDuration), Default: "10s", Only: WithArchive,
 				Usage: "how soon after a change a room is written to the archive; on one node, it replaces save-interval"},
 			&Setting{Name: "history-retention", Kind: Retention(&o.HistoryRetention), Default: "30d", Only: WithArchive,

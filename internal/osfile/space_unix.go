@@ -1,11 +1,11 @@
 //go:build darwin || linux
 
-package store
+package osfile
 
 import "syscall"
 
-// spaceIn returns the bytes available to this process on dir's file system, and the total size.
-func spaceIn(dir string) (free, all int64) {
+// Space returns the bytes available to this process on dir's file system, and the total size.
+func Space(dir string) (free, all int64) {
 	var s syscall.Statfs_t
 	if syscall.Statfs(dir, &s) != nil {
 		return 0, 0
