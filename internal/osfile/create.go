@@ -16,6 +16,7 @@ type Tree interface {
 	OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error)
 	Mkdir(name string, perm fs.FileMode) error
 	Stat(name string) (fs.FileInfo, error)
+	Lstat(name string) (fs.FileInfo, error)
 	Lchown(name string, uid, gid int) error
 	Remove(name string) error
 }
@@ -30,6 +31,7 @@ func (host) OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error) 
 }
 func (host) Mkdir(name string, perm fs.FileMode) error { return os.Mkdir(name, perm) }
 func (host) Stat(name string) (fs.FileInfo, error)     { return os.Stat(name) }
+func (host) Lstat(name string) (fs.FileInfo, error)    { return os.Lstat(name) }
 func (host) Lchown(name string, uid, gid int) error    { return os.Lchown(name, uid, gid) }
 func (host) Remove(name string) error                  { return os.Remove(name) }
 
@@ -38,8 +40,7 @@ func OpenFile(in Tree, name string, flag int, perm fs.FileMode) (*os.File, error
 	if flag&os.O_CREATE == 0 {
 		return in.OpenFile(name, flag, perm)
 	}
-	uid, gid, inherit := inheritedOwner(in, name)
-	if !inherit {
+	if _, _, inherit := inheritedOwner(in, name); !inherit {
 		return in.OpenFile(name, flag, perm)
 	}
 	// Only a file that this call has created may be given away. An existing name could be a link to any file.
@@ -50,7 +51,7 @@ func OpenFile(in Tree, name string, flag int, perm fs.FileMode) (*os.File, error
 	if err != nil {
 		return nil, err
 	}
-	if err := unlessForbidden(file.Chown(uid, gid)); err != nil {
+	if err := giveAway(in, name, file); err != nil {
 		return nil, errors.Join(err, file.Close(), in.Remove(name))
 	}
 	return file, nil
@@ -62,10 +63,8 @@ func CreateTemp(dir, pattern string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if uid, gid, inherit := inheritedOwner(Host, file.Name()); inherit {
-		if err := unlessForbidden(file.Chown(uid, gid)); err != nil {
-			return nil, errors.Join(err, file.Close(), os.Remove(file.Name()))
-		}
+	if err := giveAway(Host, file.Name(), file); err != nil {
+		return nil, errors.Join(err, file.Close(), os.Remove(file.Name()))
 	}
 	return file, nil
 }
@@ -85,10 +84,8 @@ func Mkdir(in Tree, name string, perm fs.FileMode) error {
 	if err := in.Mkdir(name, perm); err != nil {
 		return err
 	}
-	if uid, gid, inherit := inheritedOwner(in, name); inherit {
-		if err := unlessForbidden(in.Lchown(name, uid, gid)); err != nil {
-			return errors.Join(err, in.Remove(name))
-		}
+	if err := giveAway(in, name, nil); err != nil {
+		return errors.Join(err, in.Remove(name))
 	}
 	return nil
 }
@@ -115,6 +112,34 @@ func MkdirAll(in Tree, name string, perm fs.FileMode) error {
 }
 
 func parentOf(name string) string { return filepath.Dir(filepath.Clean(name)) }
+
+// giveAway gives what this process has just created the owner of its folder. file is nil for a new folder.
+func giveAway(in Tree, name string, file *os.File) error {
+	if _, _, inherit := inheritedOwner(in, name); !inherit {
+		return nil
+	}
+	if in == Host { // the path may meanwhile lead elsewhere, so the owner and the name must come from one open folder
+		folder, err := os.OpenRoot(parentOf(name))
+		if err != nil {
+			return unlessForbidden(err)
+		}
+		defer folder.Close()
+		in, name = folder, filepath.Base(name)
+	}
+	uid, gid, inherit := inheritedOwner(in, name)
+	if !inherit {
+		return nil
+	}
+	if file == nil {
+		return unlessForbidden(in.Lchown(name, uid, gid))
+	}
+	named, namedErr := in.Lstat(name)
+	created, createdErr := file.Stat()
+	if err := errors.Join(namedErr, createdErr); err != nil || !os.SameFile(named, created) {
+		return err
+	}
+	return unlessForbidden(file.Chown(uid, gid))
+}
 
 // inheritedOwner returns the owner of the folder that name is in. inherit is true if this process is root, and that owner is not.
 func inheritedOwner(in Tree, name string) (uid, gid int, inherit bool) {

@@ -63,6 +63,8 @@ await test('docs/start.md leads to two pages in sync', { timeout: 600_000 }, asy
       await window.getByRole('button').click()
     }
     await allShow('Hello from a page', 'Hello from a page')
+    await windows[0].mouse.move(300, 200)
+    await eventually(async () => assert.equal((await windows[1].getByText('↖').boundingBox())?.x, 300))
     assert.doesNotMatch(log, /\(!\)|deprecated/i, 'Vite warns')
   }
 

@@ -321,10 +321,10 @@ for (const isOpen of [false, true]) {
 await test("a refusal of a text has the user's words once, and a refusal of something else has none", async () => {
   const tab = await editorTab()
   await tab.type('<p>one two mine</p>')
-  const refused = [{ key: 'n/text', field: 'fontSize', rule: 'role' }, { key: 'n/text', field: 'content', rule: 'role' }, { key: 'n/text', rule: 'role' }, { key: 'n/block', rule: 'role' }]
+  const refused = [{ key: 'n/text', field: 'content', rule: 'html' }, { key: 'n/text', field: 'fontSize', rule: 'role' }, { key: 'n/text', field: 'content', rule: 'role' }, { key: 'n/text', rule: 'role' }, { key: 'n/block', rule: 'role' }]
   await tab.answer({ applied: [], refused })
   await pass(0)
-  assert.deepEqual(tab.events.map(({ words }) => words), [undefined, 'one two mine', undefined, undefined])
+  assert.deepEqual(tab.events.map(({ words }) => words), [undefined, undefined, 'one two mine', undefined, undefined])
 })
 
 await test("an undo takes back only the user's own words", async () => {

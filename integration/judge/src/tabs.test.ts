@@ -117,6 +117,22 @@ await test('a tab that is frozen before it has its token does not dial', async (
 
 const cursor = 'ada/Cursor'
 
+await test("presence on an entity of the document goes to whoever was first, and the loser's does not return", async () => {
+  const tab = await joinedTab()
+  const key = 'title/Cursor'
+  const bob = (entry: object) => tab.hear({ type: 'patch', clientId: 'bob', ephemeralPatches: [{ [key]: entry }] })
+  tab.client.presence.edit(key, { _exists: true, position: [1, 1] })
+  tab.frame()
+  await pass(1000)
+  bob({ _exists: true, position: [9, 9] })
+  assert.deepEqual(tab.client.presence.view(key)?.position, [9, 9])
+  tab.sent.length = 0
+  bob({ _exists: false })
+  tab.frame()
+  await pass(1000)
+  assert.deepEqual([tab.client.presence.view(key), tab.sent.flatMap(({ ephemeralPatches = [] }) => ephemeralPatches)], [undefined, []])
+})
+
 for (const order of ['before', 'after']) {
   for (const ends of ['while the page is connected', 'during an outage']) {
     await test(`a cursor that an earlier session reports ${order} its creation returns when that session ends ${ends}`, async () => {

@@ -11,7 +11,7 @@ import { internalsOf, withoutProxy } from './internals.js'
 import { Persistence } from './persistence.js'
 import { Connection, socketUrlOf, validateAccess } from './connection.js'
 import { Pacer } from './pacer.js'
-import { equal, isEmpty } from './patch.js'
+import { entityOf, equal, isEmpty } from './patch.js'
 import { Pending } from './pending.js'
 import type { Edit } from './pending.js'
 import type { Platform, TabEvent } from './platform.js'
@@ -84,7 +84,8 @@ export class Client {
       redraw(key)
     })
     this.pending = new Pending(tab, confirmed, schema, redraw, !!options.editor)
-    this.presence = new Presence(redraw, options.editor ? isSelectionLock : undefined)
+    const isShared = (key: string) => world.defs.some(({ name }) => this.pending.tryView(`${entityOf(key)}/${name}`))
+    this.presence = new Presence(redraw, options.editor ? isSelectionLock : undefined, isShared)
     this.persistence = new Persistence(
       platform,
       options.room,

@@ -1,8 +1,8 @@
 // Cursors, selections and other ephemeral state. A key belongs to the client that has created it.
 //
 // Some keys are locks, such as the editor's lock on a selected shape. The page keeps its locks locally, but publishes them only while the
-// tab is visible and nobody else has taken them. Any other key of the page is withdrawn while another session has it, which is usually the
-// page's own earlier session, until the server notices that its socket is dead.
+// tab is visible and nobody else has taken them. A key on an entity of the document goes to whoever was first. Any other key, such as a
+// cursor's, is withdrawn while another session has it: that is the page's own earlier session, until the server notices its dead socket.
 import type { Unsent } from './pacer.js'
 import { applyEntry, deletion, isEmpty, isSingleton, joinEntries } from './patch.js'
 import type { Fields, Patch } from './patch.js'
@@ -24,6 +24,8 @@ export class Presence {
   constructor(
     readonly onChange: (key: string) => void,
     readonly isLock: (key: string) => boolean = () => false,
+    /** Whether a key's entity is in the document. */
+    readonly isShared: (key: string) => boolean = () => false,
   ) {}
 
   view(key: string): Fields | undefined {
@@ -34,7 +36,7 @@ export class Presence {
   edit(key: string, entry: Fields): void {
     if (isSingleton(key) && !this.#own.has(key)) entry = { ...this.view(key), ...entry, _exists: true }
     if (!isSingleton(key) && this.#others.has(key) && !this.#withdrawn.has(key)) {
-      if (!entry._exists || this.isLock(key)) return
+      if (!entry._exists || this.isLock(key) || this.isShared(key)) return
       this.#withdrawn.add(key)
     }
     applyTo(this.#own, key, entry)
@@ -65,7 +67,7 @@ export class Presence {
     for (const [key, entry] of patches.flatMap((patch) => Object.entries(patch))) {
       applyTo(this.#others, key, entry)
       const isTaken = this.#others.has(key) && this.#own.has(key)
-      if (isTaken && isSingleton(key)) this.#own.delete(key)
+      if (isTaken && !this.isLock(key) && (isSingleton(key) || this.isShared(key))) this.#own.delete(key)
       else if (isTaken) this.#withdraw(key)
       else if (!this.isLock(key)) this.#publishIfFree(key)
       this.onChange(key)

@@ -192,6 +192,7 @@ export function withWords(edit: Edit, refusals: Refusal[]): Refusal[] {
   if (!edit.fromEditor) return refusals
   const reported = new Set<string>()
   return refusals.map((refusal) => {
+    if (refusal.rule === 'html') return refusal // only markup was removed
     const field = textFieldOf(refusal.key)
     const text = field && edit.patch[refusal.key]?.[field.name]
     if (!field || typeof text !== 'string' || !refusesText(refusal, field) || reported.has(refusal.key)) return refusal

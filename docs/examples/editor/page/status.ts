@@ -32,8 +32,8 @@ const state = shallowRef<State>()
 
 function label({ status, reason, unsaved, persistent, canWrite, progress, failing, stalled }: State): string {
   if (reason) return reasons[reason]
-  if (failing) return 'The editor is failing: reload the page'
   const whereabouts = persistent ? 'kept on this device' : 'keep this tab open'
+  if (failing) return unsaved ? `The editor is failing: ${whereabouts}` : 'The editor is failing'
   if (stalled) return unsaved ? `The server cannot save: ${whereabouts}` : 'The server cannot save'
   if (progress !== undefined) return `Loading… ${Math.round(progress * 100)} %`
   if (status === 'offline' && unsaved) return `Offline: ${whereabouts}`

@@ -17,6 +17,7 @@ const harmless = [
   '<span class="mention" data-id="7">@Ada</span><my-formula class="big" data-tex="a<b"></my-formula><latex>x</latex><my_tag>y</my_tag>',
   '<math><semantics><mi>x</mi><annotation>x</annotation></semantics></math><table><td>1</td></table><details><summary>a</summary><label>b</label></details>',
   '<img src="/icon.png" alt="icon">',
+  '<my-diagram data-code="graph TD; A --> B" data-tex="x[i]>0" data-label=" Ada " title="a <--> b" style="overflow-wrap: anywhere">a</my-diagram>',
 ]
 
 const harmful = {

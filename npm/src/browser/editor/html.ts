@@ -1,14 +1,14 @@
 // The editor puts a text's HTML into the page as it is. This removes what can run, or reach out of its shape, and keeps all that the
 // server's rules could allow.
 import createPurifier from 'dompurify'
-import type { Config, DOMPurify } from 'dompurify'
+import type { Config, DOMPurify, UponSanitizeAttributeHookEvent } from 'dompurify'
 
 /** The editor's own markup, for which no parser is needed. */
 const plainTags = /<\/?(?:p|br|strong|em|u|span)(?: style="(?:text-align|color): (?:[a-z]+|#[\da-f]+|rgb\([\d, ]+\));?")?>/g
 
 /** These move an element, or paint outside it. */
 const escapingStyle =
-  /^(-webkit-)?(all|position|transform|translate|rotate|scale|offset|animation|overflow|outline|filter|backdrop-filter|box-shadow|text-shadow|box-reflect|border-image)(-|$)/
+  /^(-webkit-)?(all|position|transform|translate|rotate|scale|offset|animation|overflow(?!-wrap)|outline|filter|backdrop-filter|box-shadow|text-shadow|box-reflect|border-image)(-|$)/
 
 /** These do so with a negative value. */
 const shiftingStyle = /^(margin|text-indent)(-|$)/
@@ -39,10 +39,21 @@ function confineStyle(element: Element): void {
   }
 }
 
+/**
+ * The library trims values, and drops those with `-->` or `]>`, which a diagram or a formula has. These could end only a comment or
+ * CDATA, and the result has neither. An empty value passes the library's checks, and the element keeps its own.
+ */
+function keepData(_: Element, attribute: UponSanitizeAttributeHookEvent): void {
+  if (!/^(data-[\w.-]+|class|title)$/.test(attribute.attrName) || attribute.attrValue.includes('</')) return
+  attribute.attrValue = ''
+  attribute.forceKeepAttr = true
+}
+
 function openPurifier(): DOMPurify {
   inert = document.implementation.createHTMLDocument()
   const created = createPurifier(window)
   created.setConfig(config)
+  created.addHook('uponSanitizeAttribute', keepData)
   created.addHook('afterSanitizeAttributes', confineStyle)
   return created
 }
