@@ -208,7 +208,7 @@ func (d *serverPair) saved(i int, room string) any {
 	if err != nil {
 		d.t.Fatalf("the file of room %s is unreadable: %v\n%s", room, err, text)
 	}
-	delete(v.(map[string]any), "forgotten") // the timestamps before the first one
+	delete(v.(map[string]any), "forgotten")                                                                        // the timestamps before the first one
 	if record, _ := v.(map[string]any)["record"].(map[string]any); len(record) == 1 && record["created"] == true { // by newPlay
 		delete(v.(map[string]any), "record")
 	}

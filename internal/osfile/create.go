@@ -123,7 +123,7 @@ func giveAway(in Tree, name string, file *os.File) error {
 		if err != nil {
 			return unlessForbidden(err)
 		}
-		defer folder.Close()
+		defer func() { _ = folder.Close() }()
 		in, name = folder, filepath.Base(name)
 	}
 	uid, gid, inherit := inheritedOwner(in, name)
