@@ -53,7 +53,7 @@ config: the chart generates the configuration file
 
 {{/* Settings that apply only in a cluster or with one kind of authorizer. Weft refuses to start with them otherwise. */}}
 {{- define "weft.settingsOnlyFor" -}}
-cluster: [redis-tls-skip-verify, redis-max-connections, redis-prefix, cluster-id, gossip-insecure, lease-ttl, rebalance, max-session-buffer, max-node-buffer, max-log-bytes, max-out-bytes, start-timeout]
+cluster: [redis-tls-skip-verify, redis-volatile, redis-max-connections, redis-prefix, cluster-id, gossip-insecure, lease-ttl, rebalance, max-session-buffer, max-node-buffer, max-log-bytes, max-out-bytes, start-timeout]
 jwt: [auth-room-claim, auth-write-claim, auth-metadata-claim, auth-role-claim, auth-client-claim, auth-require-exp, auth-issuer, auth-audience]
 webhook: [auth-webhook-headers]
 {{- end }}

@@ -161,7 +161,7 @@ var promised = map[string]string{
 	"webhooks-file": "", "webhooks": "", "webhook-url": "", "webhook-secret": "", "webhook-secret-file": "", "webhook-allow-private": "false", "webhook-interval": "5s",
 	"gather": "4ms", "ping-interval": "25s", "pong-timeout": "10s", "handshake-timeout": "10s", "write-timeout": "10s",
 	"token-grace": "25s", "shutdown-timeout": "30s", "log-level": "info", "log-format": "text",
-	"redis-url": "", "redis-url-file": "", "redis-ca-file": "", "redis-cert-file": "", "redis-key-file": "", "redis-tls-skip-verify": "false", "redis-max-connections": "0", "gossip-key-file": "", "auth-jwt-secret-file": "", "auth-negative-ttl": "10s", "redis-prefix": "weft:", "node-name": "", "join": "", "gossip-listen": ":7946", "gossip-advertise": "", "peer-listen": ":7947", "peer-advertise": "", "gossip-key": "",
+	"redis-url": "", "redis-url-file": "", "redis-ca-file": "", "redis-cert-file": "", "redis-key-file": "", "redis-tls-skip-verify": "false", "redis-volatile": "false", "redis-max-connections": "0", "gossip-key-file": "", "auth-jwt-secret-file": "", "auth-negative-ttl": "10s", "redis-prefix": "weft:", "node-name": "", "join": "", "gossip-listen": ":7946", "gossip-advertise": "", "peer-listen": ":7947", "peer-advertise": "", "gossip-key": "",
 	"files": "true", "max-file-bytes": "64MiB", "max-room-file-bytes": "2GiB", "max-uploads-per-minute": "600", "upload-bytes-per-second": "16MiB",
 	"wal": "auto", "cluster-id": "", "gossip-insecure": "false",
 	"lease-ttl": "2s", "accept-rate": "0", "max-connection-age": "0s", "rebalance": "false", "drain-rate": "0", "start-timeout": "1m", "drain-timeout": "45s", "max-session-buffer": "1MiB", "max-node-buffer": "64MiB", "max-log-bytes": "32MiB", "max-out-bytes": "64MiB",
