@@ -6,7 +6,7 @@ import { describe, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { seedRoom } from '@woven-ecs/canvas-store'
 import { Block, Board, Cursor, Outline, Stroke, traffic } from './lib/board.mjs'
-import { published, Server, shared, token, until } from './lib/server.mjs'
+import { asked, published, Server, shared, token, until } from './lib/server.mjs'
 
 let marks = 0
 
@@ -375,7 +375,8 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     assert.equal(await seedRoom({ ...refused, token: token(room) }), true)
     await until('the room to be kept', async () => Object.keys((await server.kept(room))?.state ?? {}).length === 5000)
     const kept = await server.kept(room)
-    assert.deepEqual([...new Set(Object.values(kept.timestamps).flatMap(Object.values))], [kept.timestamp])
+    const lastChange = await asked(server.url, room, kept.timestamp - 1)
+    assert.equal(Object.keys(lastChange.state).length, 5000)
     assert.ok(isDeepStrictEqual(kept.state, document), 'what is kept is the seed')
   })
 

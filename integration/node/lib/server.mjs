@@ -180,13 +180,13 @@ export class Server {
   }
 }
 
-/** Fetches a room's whole document. */
-async function asked(url, roomId) {
+/** Fetches a room's whole document, or what has changed after a timestamp. */
+export async function asked(url, roomId, lastTimestamp = -1) {
   const query = new URLSearchParams({ roomId, clientId: 'asks', token: token(roomId, { canWrite: false }) })
   const socket = new WebSocket(`${url}?${query}`)
   try {
     let state = {}
-    socket.on('open', () => socket.send('{"type":"reconnect","protocolVersion":2,"lastTimestamp":-1}'))
+    socket.on('open', () => socket.send(JSON.stringify({ type: 'reconnect', protocolVersion: 2, lastTimestamp })))
     for await (const [data] of on(socket, 'message', { signal: AbortSignal.timeout(20_000), close: ['close'] })) {
       const message = JSON.parse(String(data))
       if (message.type === 'patch' && message.clientId === '' && message.documentPatches) [state] = message.documentPatches

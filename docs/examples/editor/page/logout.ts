@@ -3,7 +3,7 @@
 import { clearStorage, sendUnsentWork } from '@weftsync/weft/browser'
 import type { BoardList } from '../server/app'
 import { call, timeoutSignal, tokenFor } from './backend'
-import { clearLostWords, keepLostWords } from './lost-words'
+import { clearLostWords, keepLostWords, roomsWithLostWords } from './lost-words'
 
 const otherTabs = new BroadcastChannel('logout')
 
@@ -23,7 +23,7 @@ addEventListener('pageshow', ({ persisted }) => {
 
 export async function logOut({ url, user, boards }: BoardList) {
   const boardOf = (room: string) => boards.find((board) => board.room === room) ?? { room, title: room }
-  const unsaved = new Set<string>()
+  const unsaved = new Set(roomsWithLostWords())
   const unsent = await sendUnsentWork({
     url,
     user: user.id,

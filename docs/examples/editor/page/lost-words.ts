@@ -51,12 +51,18 @@ export function loadLostWords(user: User) {
   addEventListener('storage', ({ key }) => key === storageKey && load())
 }
 
+/** A refused text snaps back after each key, so the next wording has that key in place of the last. */
+const differsByOneKey = (a: string, b: string) => a.length === b.length && a.split('').filter((letter, i) => letter !== b[i]).length === 1
+
 export function keepLostWords({ room, title }: Board, { key, rule, words }: Refusal) {
   if (!words) return
   const old = entries.value.find((entry) => entry.room === room && entry.key === key)
-  const versions = [...(old?.versions ?? []).filter((earlier) => !words.includes(earlier)), words]
+  const isReplaced = (earlier: string) => words.includes(earlier) || (rule === 'role' && differsByOneKey(earlier, words))
+  const versions = [...(old?.versions ?? []).filter((earlier) => !isReplaced(earlier)), words]
   save([...entries.value.filter((entry) => entry !== old), { room, title, key, rule, versions }])
 }
+
+export const roomsWithLostWords = () => entries.value.map(({ room }) => room)
 
 export const clearLostWords = () => save([])
 

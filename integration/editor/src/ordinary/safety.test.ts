@@ -30,7 +30,7 @@ const harmful = {
   [`<my-formula onfocus="${run}" autofocus id="editor">a</my-formula>`]: '<my-formula>a</my-formula>',
   [`<svg><a><set attributeName="href" to="javascript:${run}"/></a></svg>`]: '<svg><a></a></svg>',
   [`<noscript><p title="</noscript><img src=/none onerror=${run}>">`]: '',
-  '<p style="color: red; p\\6fsition: fixed; margin-top: -9em; transform: scale(9); box-shadow: 0 0 0 99em">a</p>': '<p style="color: red;">a</p>',
+  '<p style="color: red; p\\6fsition: fixed; margin-top: -9em; transform: scale(9); zoom: 9; box-shadow: 0 0 0 99em">a</p>': '<p style="color: red;">a</p>',
   '<form action="/logout"><b>a</b></form><dialog open>b</dialog>': '<b>a</b>b',
 }
 

@@ -8,7 +8,7 @@ const plainTags = /<\/?(?:p|br|strong|em|u|span)(?: style="(?:text-align|color):
 
 /** These move an element, or paint outside it. */
 const escapingStyle =
-  /^(-webkit-)?(all|position|transform|translate|rotate|scale|offset|animation|overflow(?!-wrap)|outline|filter|backdrop-filter|box-shadow|text-shadow|box-reflect|border-image)(-|$)/
+  /^(-webkit-)?(all|position|transform|translate|rotate|scale|zoom|offset|animation|overflow(?!-wrap)|outline|filter|backdrop-filter|box-shadow|text-shadow|box-reflect|border-image)(-|$)/
 
 /** These do so with a negative value. */
 const shiftingStyle = /^(margin|text-indent)(-|$)/
