@@ -91,14 +91,15 @@ func TestBetterSlowConsumerIsClosedAlone(t *testing.T) {
 	// Send until the kernel's buffers and the queue are full.
 	text := strings.Repeat("x", 32<<10)
 	sent := 0
+	var last any // the timestamp of the last patch
 	for dropped := false; !dropped; {
 		if sent++; sent > 2000 {
 			t.Fatalf("the slow client is still connected after %d MiB", sent*len(text)>>20)
 		}
-		ts := writer.mustPatch(t, fmt.Sprint(sent), fmt.Sprintf(`[{"k/A":{"_exists":true,"n":%d,"text":%q}}]`, sent, text))
+		last = writer.mustPatch(t, fmt.Sprint(sent), fmt.Sprintf(`[{"k/A":{"_exists":true,"n":%d,"text":%q}}]`, sent, text))
 		fast.mustSeeWhere(t, "the patch", func(f frame) bool {
 			dropped = dropped || f.kind() == "clientCount"
-			return f.kind() == "patch" && f.value["timestamp"] == ts
+			return f.kind() == "patch" && f.value["timestamp"] == last
 		})
 	}
 	if n := s.metric(t, `weft_closes_total{reason="slow_consumer"}`); n != 1 {
@@ -116,7 +117,7 @@ func TestBetterSlowConsumerIsClosedAlone(t *testing.T) {
 	}
 	// The client reconnects and gets what it missed.
 	back := join(t, s, room, "slow")
-	if diff, ts := back.mustSync(t, 0); ts != float64(sent) || diff["k/A"].(map[string]any)["n"] != float64(sent) {
-		t.Errorf("after reconnecting: timestamp %v, want %d", ts, sent)
+	if diff, ts := back.mustSync(t, 0); ts != last || diff["k/A"].(map[string]any)["n"] != float64(sent) {
+		t.Errorf("after reconnecting: timestamp %v, want %v", ts, last)
 	}
 }
