@@ -165,7 +165,7 @@ for (const order of ['before', 'after']) {
 
 await test("an application's own events do not freeze or resume the tab", (t) => {
   const [document, window] = [Object.assign(new EventTarget(), { hidden: false }), new EventTarget()]
-  const globals = { document, window, addEventListener: window.addEventListener.bind(window) }
+  const globals = { document, addEventListener: window.addEventListener.bind(window) }
   Object.assign(globalThis, globals)
   t.after(() => Object.keys(globals).forEach((name) => Reflect.deleteProperty(globalThis, name)))
   const events: string[] = []

@@ -7,6 +7,6 @@ export function onPageEvent(
   listener: (event: Event) => void,
   options: Pick<AddEventListenerOptions, 'signal' | 'capture'>,
 ): void {
-  const isOfPage = (event: Event) => (event.target === document || event.target === window) && !(event instanceof CustomEvent)
+  const isOfPage = (event: Event) => (event.target === document || event.target === event.currentTarget) && !(event instanceof CustomEvent)
   target.addEventListener(type, (event) => isOfPage(event) && listener(event), options)
 }

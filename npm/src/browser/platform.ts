@@ -93,14 +93,14 @@ function watchLifecycle(onEvent: (event: TabEvent) => void, signal: AbortSignal)
   }
   function onVisibilityChange() {
     if (!document.hidden) return reportReturn()
-    addLateListener(window, 'pagehide')
+    addLateListener(globalThis, 'pagehide')
     onEvent('hidden')
   }
   onPageEvent(document, 'visibilitychange', onVisibilityChange, { signal })
   onPageEvent(document, 'freeze', beforeFreezing, { signal, capture: true })
-  onPageEvent(window, 'pagehide', beforeFreezing, { signal, capture: true })
+  onPageEvent(globalThis, 'pagehide', beforeFreezing, { signal, capture: true })
   onPageEvent(document, 'resume', reportReturn, { signal })
-  onPageEvent(window, 'pageshow', reportReturn, { signal })
+  onPageEvent(globalThis, 'pageshow', reportReturn, { signal })
   signal.addEventListener('abort', cancelFreezing)
   if (document.hidden) onEvent('hidden')
 }
@@ -129,7 +129,7 @@ export const browserPlatform = (): Platform => ({
   watchTab(onEvent, signal) {
     if (typeof document === 'undefined') return
     watchLifecycle(onEvent, signal)
-    for (const type of ['online', 'offline'] as const) onPageEvent(window, type, () => onEvent(type), { signal })
+    for (const type of ['online', 'offline'] as const) onPageEvent(globalThis, type, () => onEvent(type), { signal })
     addEventListener('pointerdown', () => onEvent('pressed'), { signal, capture: true })
     for (const type of ['pointerup', 'pointercancel']) addEventListener(type, () => onEvent('released'), { signal, capture: true })
   },
