@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 )
 
@@ -40,6 +41,7 @@ func OpenFile(in Tree, name string, flag int, perm fs.FileMode) (*os.File, error
 	if flag&os.O_CREATE == 0 {
 		return in.OpenFile(name, flag, perm)
 	}
+	awaitNewFolders()
 	if _, _, inherit := inheritedOwner(in, name); !inherit {
 		return in.OpenFile(name, flag, perm)
 	}
@@ -59,6 +61,7 @@ func OpenFile(in Tree, name string, flag int, perm fs.FileMode) (*os.File, error
 
 // CreateTemp is [os.CreateTemp], but the file gets the owner of dir.
 func CreateTemp(dir, pattern string) (*os.File, error) {
+	awaitNewFolders()
 	file, err := os.CreateTemp(dir, pattern)
 	if err != nil {
 		return nil, err
@@ -79,8 +82,21 @@ func WriteFile(path string, data []byte, perm fs.FileMode) error {
 	return errors.Join(err, file.Close())
 }
 
+// makingFolder is held by root from a folder's creation until it has its owner. What another goroutine created in it meanwhile
+// would stay root's.
+var makingFolder sync.Mutex
+
+func awaitNewFolders() {
+	makingFolder.Lock()
+	defer makingFolder.Unlock()
+}
+
 // Mkdir is [os.Mkdir], but the folder gets its parent's owner.
 func Mkdir(in Tree, name string, perm fs.FileMode) error {
+	if os.Geteuid() == 0 {
+		makingFolder.Lock()
+		defer makingFolder.Unlock()
+	}
 	if err := in.Mkdir(name, perm); err != nil {
 		return err
 	}

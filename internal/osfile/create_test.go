@@ -4,11 +4,14 @@ package osfile
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const nodeUser, nodeGroup = 4321, 8765
@@ -55,6 +58,27 @@ func TestWhatRootCreatesGetsTheFoldersOwner(t *testing.T) {
 	if count != 8 {
 		t.Errorf("found %d files and folders, want 8", count)
 	}
+}
+
+func TestWhatIsCreatedInAFolderOfAnotherGoroutineGetsTheOwner(t *testing.T) {
+	dir := nodesFolder(t)
+	for round := range 200 {
+		var writers errgroup.Group
+		for n := range 4 {
+			writers.Go(func() error {
+				own := fmt.Sprintf("%s/%d/a/b/%d", dir, round, n)
+				return errors.Join(MkdirAll(Host, filepath.Dir(own), 0o700), WriteFile(own+".json", nil, 0o600), Mkdir(Host, own, 0o700))
+			})
+		}
+		must(t, writers.Wait())
+	}
+	must(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		must(t, err)
+		if uid, _ := ownerOf(info); uid != nodeUser {
+			t.Fatalf("%s belongs to %d", path, uid)
+		}
+		return nil
+	}))
 }
 
 func TestALinkGivesNoFileAway(t *testing.T) {
