@@ -55,9 +55,11 @@ func (n *Node) request(ctx context.Context, id string, q *request.Request) (*req
 	if err := n.current.Load().archiver.CheckSafe(ctx); err != nil {
 		return nil, err
 	}
-	if q.TakesSpace() && n.current.Load().Headroom.Of(ctx, replog.PartitionOf(id)).Scarce(int64(len(q.Text))) {
-		return nil, room.ErrNoSpace
+	release, err := n.claimSpace(ctx, id, q)
+	if err != nil {
+		return nil, err
 	}
+	defer release()
 	if q.Kind == request.AskRead || q.Kind == request.AskBans || q.Kind == request.AskArchive || q.DryRun {
 		if a, err := n.readCold(ctx, id, q); a != nil || err != nil {
 			return a, err

@@ -42,6 +42,7 @@ func newArchiver(i *incarnation) *archiver.Archiver {
 	return archiver.New(&i.Env, archiver.Config{
 		Store: c.archive, Lease: c.archiveLease, Interval: c.ArchiveInterval, ColdAfter: c.ColdAfter, Checkpoints: i.store, Budget: c.Budget,
 		MaxDocumentBytes: c.Limits.MaxDocumentBytes, Counts: &i.stats.archive, Written: func() int { return i.versions.written() }, Recover: i.recoverRoom,
+		RedisIsShort: func(partition int) bool { return i.Headroom.Of(i.Ctx, partition).Short() }, Freed: func() { i.Headroom.PollSoon() },
 		EraseGone: i.eraseGone, MaxWrites: c.SavesAtOnce,
 	})
 }

@@ -30,6 +30,10 @@ bench-capacity: bench-scale ## the former name of bench-scale
 bench-archive: build ## benchmark a cluster with and without an archive (BENCH='--help' for options)
 	cd integration && go run ./bench archive --weft $(abspath $(BIN)) $(BENCH)
 
+.PHONY: bench-bulk
+bench-bulk: build ## measure an import and a migration of ten times Redis's memory, and the edits in another room
+	cd integration && $(INSTALL) redis-server -- go run ./bench bulk --weft $(abspath $(BIN)) $(BENCH)
+
 .PHONY: bench-files
 bench-files: build ## measure fifty uploads of 10 MB at once, and the edits in other rooms (BENCH='--help' for options)
 	cd integration && go run ./bench files --weft $(abspath $(BIN)) $(BENCH)

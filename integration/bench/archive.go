@@ -79,12 +79,7 @@ func startArchiveCluster(t *trial, p archivePart, archived bool) *archiveCluster
 	c := &archiveCluster{archived: archived}
 	args := []string{"--room-idle-timeout", "1s"}
 	if archived {
-		s3, err := s3test.Start(archivetest.Intercepted{Backend: &c.bucket.objects, Around: c.bucket.around})
-		t.check(err)
-		t.cleanup(s3.Close)
-		_, err = runWeft(t.ctx, t.weft, nil, "archive", "init", "--archive-url", s3.ArchiveURL())
-		t.check(err)
-		args = append(args, "--archive-url", s3.ArchiveURL(), "--archive-interval", t.interval.String())
+		args = append(args, "--archive-url", t.serveBucket(&c.bucket), "--archive-interval", t.interval.String())
 		if !p.timed { // every partition then looks for unused rooms each second, instead of each minute
 			args = append(args, "--cold-after", "2s")
 		}
@@ -93,6 +88,16 @@ func startArchiveCluster(t *trial, p archivePart, archived bool) *archiveCluster
 	c.settle()
 	c.sleep(time.Second) // to warm up
 	return c
+}
+
+// serveBucket makes a bucket an archive until the trial ends, and returns its URL.
+func (t *trial) serveBucket(b *bucket) string {
+	s3, err := s3test.Start(archivetest.Intercepted{Backend: &b.objects, Around: b.around})
+	t.check(err)
+	t.cleanup(s3.Close)
+	_, err = runWeft(t.ctx, t.weft, nil, "archive", "init", "--archive-url", s3.ArchiveURL())
+	t.check(err)
+	return s3.ArchiveURL()
 }
 
 // awaitIdle waits until a condition has held for a second. Archiving thousands of rooms can take minutes.

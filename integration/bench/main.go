@@ -5,6 +5,7 @@
 //	go run ./bench boards    # the cost of storage on one node, with boards of ordinary size
 //	go run ./bench scale     # the users that a core and a cluster hold, failures, restarts, sizing; about two hours
 //	go run ./bench archive   # a cluster with and without an archive
+//	go run ./bench bulk      # an import and a migration of ten times Redis's memory, beside edits in another room
 //	go run ./bench history   # the size of history, and the time to read it
 //	go run ./bench files     # fifty large uploads at once, beside edits in other rooms
 //
@@ -56,6 +57,7 @@ var suites = map[string]suite{
 	"boards":  {boardsFlags, runBoards},
 	"scale":   {scaleFlags, runScale},
 	"archive": {archiveFlags, runArchive},
+	"bulk":    {bulkFlags, runBulk},
 	"history": {historyFlags, runHistory},
 	"files":   {filesFlags, runFiles},
 }

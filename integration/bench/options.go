@@ -41,6 +41,7 @@ type options struct {
 
 	// Flags of the archive and history suites; the boards and scale suites have boards too.
 	boards, rooms   int
+	redisMiB        int // of the bulk suite
 	delay, interval time.Duration
 	changes         int64
 }

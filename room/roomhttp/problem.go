@@ -82,6 +82,7 @@ var problems = []struct {
 	{room.ErrManyKeys, http.StatusTooManyRequests, "nothing has changed; send it again in a minute, or combine changes into one"},
 	{room.ErrTooLarge, http.StatusRequestEntityTooLarge, "send less, or delete something first"},
 	{room.ErrNoSpace, http.StatusInsufficientStorage, "delete rooms, or add storage"},
+	{driver.ErrRedisShort, http.StatusServiceUnavailable, "nothing has changed; try again, or give Redis more memory"},
 	{room.ErrFull, http.StatusServiceUnavailable, "try again later"},
 	{room.ErrNoMemory, http.StatusServiceUnavailable, "nothing has changed; try again later"},
 	{room.ErrUpgrading, http.StatusServiceUnavailable, "nothing has changed, so try again when all nodes run this release"},

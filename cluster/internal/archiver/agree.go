@@ -65,6 +65,7 @@ func (a *Archiver) Warmed() bool { return a != nil && a.permit.warm.Load() }
 func (a *Archiver) Run(ctx context.Context, leads func() bool) {
 	a.permit.warned.Interval = 10 * time.Second
 	a.env.Tasks.Go(func() { a.maintenanceLoop(ctx, leads) })
+	a.env.Tasks.Go(func() { a.earlyCoolLoop(ctx) })
 	for {
 		if err := a.renew(ctx); err != nil && ctx.Err() == nil {
 			a.env.Outages.Failed("cannot determine whether rooms may leave Redis", err)

@@ -29,6 +29,9 @@ type Config struct {
 	Counts           *Counts
 	// Written returns the format version that this node writes.
 	Written func() int
+	// RedisIsShort reports whether the Redis of a partition is short of memory. Freed is called after a room has left Redis.
+	RedisIsShort func(partition int) bool
+	Freed        func()
 	// Recover applies to a room those changes in s that it has lost, through the log.
 	Recover func(ctx context.Context, id string, s *room.Snapshot) error
 	// EraseGone empties a room that is gone from an application's storage, through the log.
@@ -44,6 +47,7 @@ type Archiver struct {
 	config Config
 
 	writing       *flow.Semaphore // limits all concurrent writes
+	coolReads     *flow.Semaphore // see maxConcurrentCoolReads
 	background    *flow.Semaphore // limits concurrent copies and removals
 	pace          *rate.Limiter   // limits the rate of copies and removals
 	bufferedBytes atomic.Int64    // bytes of changes in memory
@@ -72,7 +76,7 @@ func New(env *nodeenv.Env, c Config) *Archiver {
 	return &Archiver{
 		env: env, config: c, writing: flow.NewSemaphore(cmp.Or(c.MaxWrites, defaultMaxWrites)), background: flow.NewSemaphore(maxConcurrentBackground),
 		pace: rate.NewLimiter(backgroundRate, maxConcurrentBackground), warned: rate.Sometimes{First: 3, Interval: 10 * time.Second},
-		partitions: map[*Partition]bool{},
+		partitions: map[*Partition]bool{}, coolReads: flow.NewSemaphore(maxConcurrentCoolReads),
 	}
 }
 

@@ -3,6 +3,7 @@ package archiver
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/redis/go-redis/v9"
 
@@ -19,57 +20,67 @@ type cooler struct {
 }
 
 func (c *cooler) run(ctx context.Context, p *Partition) {
-	const page = 100
 	for failed := 0; p.permit.valid(); {
-		names, err := p.env.Storing.ZRangeByLex(ctx, p.env.Keys.Rooms(p.number), &redis.ZRangeBy{Min: "(" + c.after, Max: "+", Count: page}).Result()
+		idle, last, more, err := p.idleRooms(ctx, c.after)
 		if err != nil {
 			return
 		}
-		unused, err := p.unused(ctx, names)
-		if err != nil {
-			return
-		}
-		for _, name := range unused {
-			c.after = name
-			if err := p.inBackground(ctx, func() error { return p.cool(ctx, name) }); err == nil || errors.Is(err, errBusy) {
+		for _, r := range idle {
+			if p.env.Lease.Age(r.lastUse) < p.config.ColdAfter && !p.Gone(r.name) {
+				continue
+			}
+			c.after = r.name
+			if err := p.inBackground(ctx, func() error { return p.cool(ctx, r.name) }); err == nil || errors.Is(err, errBusy) {
 				failed = 0
 			} else if failed++; failed == maxConsecutiveFailures {
 				return
 			}
 		}
-		if c.after = ""; len(names) < page {
+		if c.after = ""; !more {
 			return
 		}
-		c.after = names[page-1]
+		c.after = last
 	}
 }
 
-// unused returns the rooms that nobody has used for ColdAfter.
-func (p *Partition) unused(ctx context.Context, names []string) (unused []string, err error) {
-	var idle []string
+// idleRooms reads a page of the partition's rooms, and returns those that the owner does not have in memory. If more is
+// true, the next page begins after last.
+func (p *Partition) idleRooms(ctx context.Context, after string) (idle []idleRoom, last string, more bool, err error) {
+	const page = 100
+	names, err := p.env.Storing.ZRangeByLex(ctx, p.env.Keys.Rooms(p.number), &redis.ZRangeBy{Min: "(" + after, Max: "+", Count: page}).Result()
+	if err != nil || len(names) == 0 {
+		return nil, "", false, err
+	}
+	last, more = names[len(names)-1], len(names) == page
 	p.mu.Lock()
-	for _, name := range names {
-		if p.rooms[name] == nil {
-			idle = append(idle, name)
-		}
-	}
+	names = slices.DeleteFunc(names, func(name string) bool { return p.rooms[name] != nil })
 	p.mu.Unlock()
-	positions, err := p.config.Checkpoints.Positions(ctx, p.number, idle)
-	for i, text := range positions {
-		if at, _ := replog.ParseID(text); p.env.Lease.Age(at) >= p.config.ColdAfter || p.Gone(idle[i]) { // zero without a checkpoint
-			unused = append(unused, idle[i])
-		}
+	positions, err := p.config.Checkpoints.Positions(ctx, p.number, names)
+	if err != nil {
+		return nil, "", false, err
 	}
-	return unused, err
+	for i, text := range positions {
+		at, _ := replog.ParseID(text) // zero without a checkpoint
+		idle = append(idle, idleRoom{p, names[i], at})
+	}
+	return idle, last, more, nil
 }
+
+// maxConcurrentCoolReads is low, because a reply takes memory in Redis until the node has read it.
+const maxConcurrentCoolReads = 2
 
 // cool verifies a room in the archive and removes it from Redis, unless it is used meanwhile.
 func (p *Partition) cool(ctx context.Context, name string) error {
+	if err := p.coolReads.Acquire(ctx); err != nil {
+		return err
+	}
 	r, err := p.begin(name)
 	if err != nil {
+		p.coolReads.Release()
 		return err
 	}
 	c, err := p.read(ctx, name)
+	p.coolReads.Release()
 	defer c.claim.Free()
 	if err == nil {
 		err = p.put(ctx, name, r, c, true)

@@ -197,6 +197,7 @@ func (s *testBackends) start(name string, changes ...func(*archiver.Config)) *no
 	config := archiver.Config{
 		Store: store, Lease: must(archiver.Acquire(s.ctx, store, s.redis, keys, name, "", leads)), Interval: interval, ColdAfter: coldAfter,
 		Checkpoints: s.checkpoints, Counts: new(archiver.Counts), Written: func() int { return format.Newest },
+		RedisIsShort: func(int) bool { return false }, Freed: func() {},
 		Recover: func(_ context.Context, _ string, lost *room.Snapshot) error { n.recovered.Store(lost); return nil },
 	}
 	for _, change := range changes {
@@ -262,6 +263,7 @@ type resident struct {
 }
 
 func (n *node) open(id string) *resident {
+	n.Joined(id)
 	n.Pin(id)
 	c, _, err := n.testBackends.checkpoints.Load(n.testBackends.ctx, partition, id)
 	if c == nil && err == nil {

@@ -3,9 +3,11 @@ package archiver
 import (
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -41,14 +43,19 @@ type Partition struct {
 	readopt chan struct{} // see backgroundLoop
 	adopted chan struct{} // closed once born is known
 
+	ctx       context.Context // of Run
+	running   sync.RWMutex    // read-locked by the node's tasks while they work on the partition
+	wantsTrim atomic.Bool     // see [Partition.TakeTrimRequest]
+
 	mu         sync.Mutex
 	born       string // identifies the log, so that positions in another one are not compared with its own
 	lost       replog.ID
 	rooms      map[string]*tracked
-	gone       map[string]bool // see gone.go
-	copying    int             // rooms left to compare
-	copyFailed bool            // an application's storage has failed for the last of those
-	expedited  bool            // write everything at once
+	gone       map[string]bool     // see gone.go
+	users      map[string]roomUser // see early.go
+	copying    int                 // rooms left to compare
+	copyFailed bool                // an application's storage has failed for the last of those
+	expedited  bool                // write everything at once
 }
 
 // tracked is a room that is in the owner's memory, has unarchived changes, or is being worked on.
@@ -81,7 +88,7 @@ func (a *Archiver) Partition(o Owner) *Partition {
 	}
 	return &Partition{
 		Archiver: a, owner: o, number: o.Fence.Partition, born: strconv.FormatUint(rand.Uint64(), 36), rooms: map[string]*tracked{},
-		gone:  map[string]bool{},
+		gone: map[string]bool{}, users: map[string]roomUser{},
 		woken: make(chan struct{}, 1), readopt: make(chan struct{}, 1), adopted: make(chan struct{}),
 	}
 }
@@ -91,12 +98,24 @@ func (p *Partition) Run(ctx context.Context) {
 	if p == nil {
 		return
 	}
+	p.ctx = ctx
 	p.register(true)
 	defer p.register(false)
 	var tasks sync.WaitGroup
 	tasks.Go(func() { p.backgroundLoop(ctx) })
 	p.writeDue(ctx, &tasks)
 	tasks.Wait()
+	p.running.Lock() // waits for the node's tasks
+	defer p.running.Unlock()
+}
+
+func (p *Partition) isAdopted() bool {
+	select {
+	case <-p.adopted:
+		return true
+	default:
+		return false
+	}
 }
 
 func (p *Partition) register(running bool) {
@@ -181,9 +200,7 @@ func (p *Partition) adopt(ctx context.Context) error {
 		r := p.trackLocked(name)
 		p.changedLocked(r, r.Latest(), p.env.Lease.Age(replog.ID{MS: uint64(since)}))
 	}
-	select {
-	case <-p.adopted:
-	default:
+	if !p.isAdopted() {
 		close(p.adopted)
 	}
 	return nil
@@ -294,6 +311,7 @@ func (p *Partition) Evicted(has func(name string) bool) {
 			p.untrackLocked(name)
 		}
 	}
+	maps.DeleteFunc(p.users, func(name string, user roomUser) bool { return user == someClient && !has(name) })
 }
 
 // Lost passes on the position of the last entry before which Redis may have lost data. again says that
@@ -332,9 +350,7 @@ func (p *Partition) addTo(s *room.ArchiveStatus) {
 // Expedite makes the partition write all changes without waiting for the interval. It reports whether
 // none is left.
 func (p *Partition) Expedite() (done bool) {
-	select {
-	case <-p.adopted:
-	default:
+	if !p.isAdopted() {
 		return false
 	}
 	p.mu.Lock()

@@ -71,13 +71,15 @@ func (p *Partition) CheckpointOf(ctx context.Context, name string, before replog
 	born := p.born
 	p.mu.Unlock()
 	first := replog.ThawNew(before)
+	var position replog.ID
 	if cold != nil {
 		p.config.Counts.Fetched.Add(1)
-		position, _ := replog.ParseID(cold.Place.Position) // zero if a single node wrote it
+		position, _ = replog.ParseID(cold.Place.Position) // zero if a single node wrote it
 		archived := replog.Archived{Snapshot: cold.Snapshot, Position: position, SameLog: cold.Place.Born == born}
 		gaps := cold.Snapshot.Forgotten()
 		archived.Stale = len(gaps) > 0 && gaps[len(gaps)-1].Before >= began
 		first = replog.ThawArchived(archived, before, p.env.Lease.RoomClock())
 	}
+	p.thawed(name, position)
 	return &checkpoint.Checkpoint{Applied: first.Applied.String(), Snapshot: first.Snapshot, Format: p.config.Written(), EvenIfEmpty: true}, nil
 }

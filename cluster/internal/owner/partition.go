@@ -254,6 +254,9 @@ func (p *partition) apply(e *logEntry, b *replog.Batch) (left bool) {
 		kind := b.Items[k].Kind
 		left = left || kind == replog.ItemLeave || kind == replog.ItemDisconnect || kind == replog.ItemEdgeGone
 		if name := b.Items[k].Room; name != "" && kind != replog.ItemPeek { // refused joins must not delay eviction
+			if kind == replog.ItemJoin {
+				p.archive.Joined(name)
+			}
 			p.rooms.use(name, now)
 			p.rooms.noteChange(name)
 			p.loader.raisePriority(&b.Items[k])
@@ -329,6 +332,9 @@ func (p *partition) handleWake() {
 	p.evictSoon()
 	if p.saver.rewriting {
 		p.saver.rewrite(p.loader.fetch)
+	}
+	if p.archive.TakeTrimRequest() {
+		p.saver.trimPast(p.replica.Position)
 	}
 	if pressing := p.saver.mustTrim(); pressing || p.archive != nil {
 		p.saver.start(pressing)

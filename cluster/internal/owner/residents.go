@@ -40,21 +40,27 @@ func (r *residentRooms) idle(name string) bool { return r.idleAt(name, time.Now(
 
 // idleAt reports whether a room was already idle at the given time.
 func (r *residentRooms) idleAt(name string, at time.Time) bool {
-	timeout := r.config.RoomIdleTimeout
-	if len(r.replica.Rooms[name].EdgeOf) == 0 && r.archive.Gone(name) { // refused joins must not keep it
+	if len(r.replica.Rooms[name].EdgeOf) > 0 {
+		return false
+	}
+	if r.archive.Gone(name) { // refused joins must not keep it
 		return true
 	}
-	if r.underPressure() {
+	timeout := r.config.RoomIdleTimeout
+	if r.underPressure() || r.archive.CoolsEarly(name) {
 		timeout = 0
 	}
-	return len(r.replica.Rooms[name].EdgeOf) == 0 && at.Sub(r.lastUse[name]) > max(timeout, r.recentFor())
+	return at.Sub(r.lastUse[name]) > max(timeout, r.recentFor())
 }
 
 // evict unloads idle rooms that have no sessions and no unsaved changes. Time counts only up to the
 // last successful check: a Redis that is down may come back without its last writes.
 func (r *residentRooms) evict() {
 	verified := *r.verified.Load()
-	for name := range r.replica.Rooms {
+	for name, x := range r.replica.Rooms {
+		if len(x.EdgeOf) == 0 {
+			r.archive.Idle(name)
+		}
 		if r.idleAt(name, verified) && (!r.archive.HasUnarchived(name) || r.underPressure()) {
 			r.replica.Evict(name) // unless it has unsaved changes
 		}

@@ -89,6 +89,9 @@ func (h *Headroom) server(address string) *Server {
 	return s
 }
 
+// PollSoon makes [Headroom.Run] poll without waiting for its interval, as after memory has been freed.
+func (h *Headroom) PollSoon() { flow.Wake(h.pollNow) }
+
 // Run polls the remaining memory until ctx is done.
 func (h *Headroom) Run(ctx context.Context) {
 	for {

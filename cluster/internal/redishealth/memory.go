@@ -29,7 +29,8 @@ type Server struct {
 	refusedAt atomic.Pointer[int]
 
 	mu        sync.Mutex
-	used, max int64     // bytes, as of the last poll; 0: unknown
+	used, max int64 // bytes, as of the last poll; 0: unknown
+	claims    claims
 	warnedAt  time.Time // time of the last "full" warning
 	warned    bool      // a warning was logged since it became full
 	evicts    string    // what is wrong with its policy; see [redisx.Evicts]
@@ -65,14 +66,40 @@ func (s *Server) setPolicy(policy string) {
 // Full reports whether appends must wait.
 func (s *Server) Full() bool { return s.full.Load() }
 
-// Scarce reports whether adding more bytes would leave less than twice the reserve. Redis then has
-// no space for data that edits do not need: new rooms, and events that nobody fetches.
-func (s *Server) Scarce(more int64) bool {
-	const saved = 2 // appended data stays in the log until it is also in a checkpoint
-	more = saved * (more + s.spent.Load())
+// level is a stage on Redis's way to being full, given by how many reserves it has left.
+type level float64
+
+const (
+	short level = 4
+	// closed lies before scarce, so that a bulk job costs no other room its undelivered events. It leaves space for the saves
+	// in progress, which hold a room's old and new pages.
+	closed level = 3
+	scarce level = 2
+)
+
+// bytes returns the use of memory at which a Redis with a limit reaches the level.
+func (l level) bytes(limit int64) int64 { return limit - int64(float64(l)*float64(reserveOf(limit))) }
+
+// copies is how often Redis holds appended data, which stays in the log until it is also in a checkpoint.
+const copies = 2
+
+// Short reports whether Redis has so little memory left that idle rooms should leave it.
+func (s *Server) Short() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.full.Load() || s.max > 0 && s.used+more > s.max-2*reserveOf(s.max)
+	return s.exceedsLocked(short, 0) || s.claims.isRefusing()
+}
+
+// Scarce reports whether Redis would have no space, after more appended bytes, for data that edits do not need: new rooms,
+// and events that nobody fetches.
+func (s *Server) Scarce(more int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.exceedsLocked(scarce, copies*more)
+}
+
+func (s *Server) exceedsLocked(l level, more int64) bool {
+	return s.full.Load() || s.max > 0 && s.used+copies*s.spent.Load()+more > l.bytes(s.max)
 }
 
 // MaxMemory returns maxmemory in bytes, or 0 if it is unlimited or unknown.
