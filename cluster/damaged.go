@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/weftsync/weft/cluster/internal/edge"
+	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
@@ -20,6 +24,39 @@ func (n *Node) damageError(ctx context.Context, id string) error {
 		return err
 	}
 	return nil
+}
+
+const (
+	// recheckInterval is the pause between two rounds of [incarnation.recheckDamaged].
+	recheckInterval = 10 * time.Second
+	// recheckPauseFactor is how many times as long as a recheck has taken the next one waits, since it may read a large room.
+	recheckPauseFactor = 10
+)
+
+// recheckDamaged keeps trying to load the damaged rooms of this node's partitions, until ctx ends. So a room whose keys an
+// operator has repaired leaves the list, even if nobody opens it.
+func (i *incarnation) recheckDamaged(ctx context.Context, interval time.Duration) {
+	for flow.Sleep(ctx, interval, nil) {
+		for id := range i.damaged.All(ctx) {
+			if !i.ownership.Owns(replog.PartitionOf(id)) {
+				continue
+			}
+			began := time.Now()
+			i.recheck(ctx, id)
+			if !flow.Sleep(ctx, recheckPauseFactor*time.Since(began), nil) {
+				return
+			}
+		}
+	}
+}
+
+func (i *incarnation) recheck(ctx context.Context, id string) {
+	ctx, cancel := context.WithTimeout(ctx, driver.RequestTimeLimit)
+	defer cancel()
+	_, err := sendRequest(ctx, func() *edge.Edge { return i.edge }, id, &request.Request{Kind: request.AskInfo})
+	if err == nil {
+		i.damaged.Remove(ctx, id) // the load has done that, unless Redis failed just then
+	}
 }
 
 // salvager is a node's [driver.Salvager].

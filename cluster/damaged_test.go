@@ -149,6 +149,69 @@ func TestDamagedRoomStaysClosedUntilItIsRestored(t *testing.T) {
 	}
 }
 
+func TestRoomWhoseKeysAreRepairedIsNoLongerDamaged(t *testing.T) {
+	t.Parallel()
+	for name, interval := range map[string]time.Duration{"somebody asks": time.Hour, "nobody asks": 20 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			addr := clustertest.StartRealRedis(t)
+			db := clustertest.Dial(t, addr)
+			last := storePlan(t, startNode(t, addr, nil), db)
+			check(t, db.Rename(t.Context(), keyOfPlan("d"), "backup").Err())
+			n := startNode(t, addr, func(c *Config) { c.recheckInterval = interval })
+			if _, err := n.Document(t.Context(), plan); !errors.Is(err, room.ErrDamaged) {
+				t.Fatalf("reading the room: %v", err)
+			}
+			if _, err := n.Info(t.Context(), plan); !errors.Is(err, room.ErrDamaged) || !namesPlan(n) {
+				t.Fatalf("describing the room: %v; the troubles are %q", err, n.Troubles())
+			}
+
+			check(t, db.Rename(t.Context(), "backup", keyOfPlan("d")).Err())
+			if name == "somebody asks" {
+				if info, err := n.Info(t.Context(), plan); err != nil || info.Timestamp != last || info.ID != plan {
+					t.Errorf("the repaired room is %+v, %v", info, err)
+				}
+			}
+			poll.Until(t, "the trouble to end", func() bool { return !namesPlan(n) })
+			if list, _, err := n.List(t.Context(), room.ListOptions{}); err != nil || len(list) != 1 || list[0].Damaged {
+				t.Errorf("the list is %+v, %v", list, err)
+			}
+		})
+	}
+}
+
+func TestListAsksOnceWhichRoomsAreDamaged(t *testing.T) {
+	t.Parallel()
+	const others = 50
+	addr := clustertest.StartRealRedis(t)
+	db := clustertest.Dial(t, addr)
+	first := startNode(t, addr, nil)
+	for i := range others {
+		_, err := first.Create(t.Context(), fmt.Sprint("other", i), notes(t, "note", 1))
+		check(t, err)
+	}
+	storePlan(t, first, db)
+	flipByte(t, db)
+	n := startNode(t, addr, nil)
+	if _, err := n.Document(t.Context(), plan); !errors.Is(err, room.ErrDamaged) {
+		t.Fatalf("reading the room: %v", err)
+	}
+
+	check(t, db.ConfigResetStat(t.Context()).Err())
+	list, _, err := n.List(t.Context(), room.ListOptions{})
+	if err != nil || len(list) != others+1 {
+		t.Fatalf("the list has %d rooms: %v", len(list), err)
+	}
+	for _, info := range list {
+		if info.Damaged != (info.ID == plan) {
+			t.Errorf("the list has %+v", info)
+		}
+	}
+	stats := db.Info(t.Context(), "commandstats").Val()
+	if !strings.Contains(stats, "cmdstat_zmscore:calls=1,") {
+		t.Errorf("Redis was called so:\n%s", stats)
+	}
+}
+
 func TestDamagedRoomIsRestoredFromAVersionAtAnyNode(t *testing.T) {
 	s := newTestBackends(t)
 	first := s.node("first")

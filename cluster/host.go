@@ -117,15 +117,20 @@ func (n *Node) ownerOf(id string) string {
 // Info implements [room.Host].
 func (n *Node) Info(ctx context.Context, id string) (room.Info, error) {
 	infos, err := n.infos(ctx, []string{id})
-	if err == nil && len(infos) == 0 {
-		err = cmp.Or(n.damageError(ctx, id), room.ErrNoRoom) // its head may be lost
-	} else if err == nil && infos[0].Damaged {
-		err = cmp.Or[error](n.damageError(ctx, id), &room.NotAsked{Why: room.ErrDamaged})
+	switch {
+	case err != nil:
+		return room.Info{}, err
+	case len(infos) == 0:
+		return room.Info{}, cmp.Or(n.damageError(ctx, id), room.ErrNoRoom) // its head may be lost
+	case !infos[0].Damaged:
+		return infos[0], nil
 	}
+	// Only a load shows whether the room has been repaired since it was listed.
+	a, err := n.request(ctx, id, &request.Request{Kind: request.AskInfo})
 	if err != nil {
 		return room.Info{}, err
 	}
-	return infos[0], nil
+	return a.Info, nil
 }
 
 // infos describes the given rooms in order, omitting any that do not exist. It loads no rooms.
@@ -162,13 +167,13 @@ func (n *Node) infos(ctx context.Context, ids []string) ([]room.Info, error) {
 	if err != nil {
 		return nil, err
 	}
-	damaged := n.current.Load().damaged
+	damaged := n.current.Load().damaged.Among(ctx, ids)
 	var infos []room.Info
 	for at, id := range ids {
 		info, ok := checkpoints[id]
 		if a := answers[at]; a != nil {
 			info, ok = a.Info, a.Err() == nil
-		} else if damaged.Rooms().Count > 0 && damaged.Has(ctx, id) {
+		} else if damaged[id] {
 			info, ok = room.Info{Damaged: true}, true
 		}
 		if ok {

@@ -151,6 +151,7 @@ func startIncarnation(ctx context.Context, c *Config, clients redisx.Clients, s 
 	i.outbox.Start()
 	i.edge.Start()
 	i.Tasks.Go(func() { newBalancer(i).run(i.Ctx) })
+	i.Tasks.Go(func() { i.recheckDamaged(i.Ctx, cmp.Or(c.recheckInterval, recheckInterval)) })
 	i.ownership.Start(ctx)
 	return i, nil
 }

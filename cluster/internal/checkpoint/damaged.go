@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"errors"
+	"iter"
 	"sync/atomic"
 	"time"
 
@@ -115,6 +116,48 @@ func (d *Damaged) Has(ctx context.Context, id string) bool {
 		d.refresh(ctx)
 	}
 	return true
+}
+
+// Among returns those of the given rooms that are in the list, with one call to Redis. It costs nothing while the list is
+// empty, and returns none if Redis fails.
+func (d *Damaged) Among(ctx context.Context, ids []string) map[string]bool {
+	if d.Rooms().Count == 0 || len(ids) == 0 {
+		return nil
+	}
+	command := []any{"ZMSCORE", d.store.keys.Damaged()} // the client's ZMScore cannot tell a score of 0 from none
+	for _, id := range ids {
+		command = append(command, id)
+	}
+	scores, err := d.store.client.Do(ctx, command...).Slice()
+	if err != nil || len(scores) != len(ids) {
+		return nil
+	}
+	listed := map[string]bool{}
+	for at, score := range scores {
+		if score != nil {
+			listed[ids[at]] = true
+		}
+	}
+	return listed
+}
+
+// All yields the rooms of the list in order. It costs nothing while the list is empty, and ends early if Redis fails.
+func (d *Damaged) All(ctx context.Context) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		page := &redis.ZRangeBy{Min: "-", Max: "+", Count: maxListed}
+		for d.Rooms().Count > 0 {
+			ids := d.store.client.ZRangeByLex(ctx, d.store.keys.Damaged(), page).Val()
+			for _, id := range ids {
+				if !yield(id) {
+					return
+				}
+			}
+			if len(ids) < maxListed {
+				return
+			}
+			page.Min = "(" + ids[len(ids)-1]
+		}
+	}
 }
 
 // AllowReplacement lets a room's owner replace the checkpoint at its next load, if it is corrupt then.
