@@ -50,7 +50,8 @@ func (n *Node) Leave(ctx context.Context, c protocol.Close) error {
 // leave shuts the incarnation down gracefully. It gives up the partitions first, because the other
 // nodes need them, then the sockets, then the lease. The last node closes its sockets first,
 // because no other node can remove their sessions from the rooms. The requests finish once the clients' sockets are
-// closed, while the rooms can still be reached. last reports that no node remains to write the archive.
+// closed, while the rooms can still be reached: if the other nodes have stopped too, the node takes back the partitions
+// that the requests need. last reports that no node remains to write the archive.
 func (i *incarnation) leave(ctx context.Context, c protocol.Close, requests *driver.Requests) (last bool, err error) {
 	if err := i.gossip.Retire(); err != nil {
 		i.Log.Warn("other nodes do not know yet that this node is leaving", "error", err)
@@ -62,22 +63,22 @@ func (i *incarnation) leave(ctx context.Context, c protocol.Close, requests *dri
 	if !alone {
 		err = i.ownership.Drain(withRedis)
 	}
-	stopWatching := i.whileLeaving(i.failRequestsWithoutOwners)
 	i.edge.ClosePaced(ctx, c)
 	serving, cancel := flow.ThreeQuartersOf(withRedis) // reserves time to leave the cluster afterwards
+	stopServing := i.whileLeaving(func() { i.serveWithoutOwners(serving) })
 	if unfinished := requests.Finish(serving, i.archiver.ExpediteAll); unfinished > 0 {
 		i.Log.Warn("no time left for the HTTP requests in progress; they are cut off", "count", unfinished)
 	}
 	if alone {
 		i.archiver.SaveChangedToAppStorage(serving)
 	}
+	stopServing()
 	cancel()
-	stopWatching()
 	i.edge.CloseAll(c)
 	if err := i.edge.Depart(withRedis); err != nil { // no data is lost if this fails
 		i.Log.Warn("this node's sessions stay in their rooms until another node, or the next to start, removes them", "error", err)
 	}
-	if alone {
+	if err == nil { // it has partitions if it is alone, or has served requests as a last resort
 		err = i.ownership.Drain(withRedis)
 	}
 	if i.archiver != nil && !archiver.IsUnreadable(i.config.archive) {
@@ -116,11 +117,18 @@ func (i *incarnation) whileLeaving(check func()) (stop func()) {
 	}
 }
 
-// failRequestsWithoutOwners fails the requests of a leaving node if no node is left to answer them, as when all nodes
-// stop together. They would otherwise delay the stop until they time out.
-func (i *incarnation) failRequestsWithoutOwners() {
-	if i.ownership.Partitions() < replog.Partitions && i.nobodyElseServes() {
+// serveWithoutOwners keeps the requests of a leaving node going if no other node is left to answer them, as when all nodes
+// stop together. Without Redis it fails them, since they would delay the stop until they time out.
+func (i *incarnation) serveWithoutOwners(ctx context.Context) {
+	if i.ownership.Partitions() == replog.Partitions || !i.nobodyElseServes() {
+		return
+	}
+	if !i.Lease.Valid() {
 		i.edge.FailRequests()
+		return
+	}
+	if err := i.ownership.ClaimUnfinished(ctx); err != nil && ctx.Err() == nil {
+		i.Outages.Failed("partitions cannot be claimed", err)
 	}
 }
 

@@ -54,6 +54,17 @@ func (o *Ownership) Drain(ctx context.Context) error {
 	}
 }
 
+// ClaimUnfinished claims the unowned partitions in which something waits for an owner. It is for a leaving node whose
+// requests no other node will answer. Call [Ownership.Drain] afterwards.
+func (o *Ownership) ClaimUnfinished(ctx context.Context) error {
+	left, err := o.unfinished(ctx)
+	if err != nil {
+		return err
+	}
+	found, err := o.findClaimable(ctx, slices.DeleteFunc(left, o.Owns), nil)
+	return errors.Join(err, o.claim(ctx, found.candidates))
+}
+
 // Finish archives what other owners have left, for a node that is the last to leave. It follows Drain.
 // It claims the unowned partitions that have log entries or rooms that are due, and releases them again.
 func (o *Ownership) Finish(ctx context.Context) error {

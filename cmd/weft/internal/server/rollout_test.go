@@ -372,8 +372,8 @@ func TestStalledUploadDelaysTheStopOnlyUntilTheTimeout(t *testing.T) {
 	}
 }
 
-// The first node has handed its rooms to the second. When that one has gone too, nobody is left to answer.
-func TestStoppingNodeFailsCallsThatNobodyCanAnswer(t *testing.T) {
+// The first node has handed its rooms to the second. When that one has gone too, nobody else is left to answer.
+func TestStoppingNodeAnswersCallsThatNobodyElseCan(t *testing.T) {
 	t.Parallel()
 	env, flags := withArchive(t), clusterFlags(t)
 	nodes := []*clitest.Server{weft.Launch(t, env, flags("a")...).Ready(t), weft.Launch(t, env, flags("b")...).Ready(t)}
@@ -386,11 +386,7 @@ func TestStoppingNodeFailsCallsThatNobodyCanAnswer(t *testing.T) {
 		return strings.Contains(list, `"draining"`) && err == nil && owned == 0
 	})
 	nodes[1].End(t)
-	wantStatus(t, nodes[0], "/v1/rooms/"+board+"/sessions", http.StatusServiceUnavailable)
-	poll.Until(t, "the log to show that the call failed without a time-out", func() bool { // the log is written in the background
-		log := nodes[0].Log.String()
-		return strings.Contains(log, "the node has left the cluster") || strings.Contains(log, "answer was lost")
-	})
+	wantStatus(t, nodes[0], "/v1/rooms/"+board+"/sessions", http.StatusOK)
 	_ = photo.conn.Close()
 	if slices.ContainsFunc(nodes, func(s *clitest.Server) bool { return s.Wait(t) != 0 }) {
 		t.Errorf("%s\n%s", nodes[0].Log, nodes[1].Log)
