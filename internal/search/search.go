@@ -2,7 +2,8 @@
 package search
 
 import (
-	"cmp"
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -62,47 +63,68 @@ type Entity struct {
 // AfterEmpty is the [Query.After] that leaves out only the entity with the empty id. No other id sorts before it.
 const AfterEmpty = "\x00"
 
-// Find returns the first entities that match, in the order of their ids. It fails only if ctx ends. It goes through the
+// Find returns the first entities that match, in the order of their ids. It fails only if ctx ends. It may go through the
 // whole document, so a host calls it while it holds a slot of its CPU limit.
 func (q *Query) Find(ctx Context, s *document.Snapshot) (found []Entity, err error) {
 	hasText := q.textMatcher()
-	var components []*document.Component
-	for rest := q.candidates(s); len(rest) > 0 && len(found) < q.Limit; {
+	for e := range q.candidates(s) {
+		if len(found) >= q.Limit {
+			break
+		}
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		id := rest[0].entity
-		components = components[:0]
-		for ; len(rest) > 0 && rest[0].entity == id; rest = rest[1:] {
-			components = append(components, rest[0].component)
-		}
-		if q.hasComponents(components) && (q.Text == "" || slices.ContainsFunc(components, hasText)) {
-			found = append(found, Entity{id, slices.Clone(components)})
+		if q.hasComponents(e.Components) && (q.Text == "" || slices.ContainsFunc(e.Components, hasText)) {
+			found = append(found, Entity{e.ID, slices.Clone(e.Components)})
 		}
 	}
 	return found, nil
 }
 
-type candidate struct {
-	entity    string
-	position  int
-	component *document.Component
-}
-
-// candidates returns the components whose entities have a fitting id, by that id and then in the document's order.
-func (q *Query) candidates(s *document.Snapshot) (list []candidate) {
-	if len(q.IDs) == 0 {
-		list = make([]candidate, 0, s.Len())
-	}
-	for c := range document.ComponentsOf(s).Live() {
-		id, name := split(c)
-		follows := q.After == "" || id > q.After
-		if name != "" && follows && (len(q.IDs) == 0 || q.IDs[id]) {
-			list = append(list, candidate{id, len(list), c})
+// candidates yields the entities that have a fitting id, in order. Each one's components are valid until the next.
+func (q *Query) candidates(s *document.Snapshot) iter.Seq[Entity] {
+	from := document.LiveByEntity(s)
+	follows := func(id string) bool { return q.After == "" || id > q.After }
+	return func(yield func(Entity) bool) {
+		if len(q.IDs) == 0 {
+			for e := range entities(from(q.After)) {
+				if follows(e.ID) && !yield(e) {
+					return
+				}
+			}
+		}
+		for _, id := range slices.Sorted(maps.Keys(q.IDs)) {
+			for e := range entities(from(id)) {
+				if e.ID == id && follows(id) && !yield(e) {
+					return
+				}
+				break
+			}
 		}
 	}
-	slices.SortFunc(list, func(a, b candidate) int { return cmp.Or(strings.Compare(a.entity, b.entity), a.position-b.position) })
-	return list
+}
+
+// entities groups components that are sorted by entity. It leaves out keys that name no component.
+func entities(components iter.Seq[*document.Component]) iter.Seq[Entity] {
+	return func(yield func(Entity) bool) {
+		var e Entity
+		for c := range components {
+			id, name := split(c)
+			if name == "" {
+				continue
+			}
+			if id != e.ID && len(e.Components) > 0 {
+				if !yield(e) {
+					return
+				}
+				e.Components = e.Components[:0]
+			}
+			e.ID, e.Components = id, append(e.Components, c)
+		}
+		if len(e.Components) > 0 {
+			yield(e)
+		}
+	}
 }
 
 func (q *Query) hasComponents(components []*document.Component) bool {

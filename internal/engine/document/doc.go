@@ -13,6 +13,7 @@
 //	lifecycle.go                           importing, deleting and erasing a whole room
 //	index.go, links.go, authorship.go      entities, the links between them, and their authors
 //	components.go, part.go                 selecting and encoding components for a client
+//	sorted.go                              reading a snapshot in the order of its entities
 //	aging.go                               which tombstones a new client does not need
 //	snapshot.go, record.go, handle.go      the public view, and the stored JSON
 //	parse.go, order.go                     reading stored JSON

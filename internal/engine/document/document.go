@@ -44,6 +44,7 @@ type Document struct {
 	entities      *EntityIndex // nil until it is needed
 	links         *linkIndex   // nil until it is needed
 	authors       authorIndex
+	order         *keyOrder // shared with snapshots; nil until there is one, and after keys have moved
 
 	updatedDead    bool // the last change had an update to a deleted component
 	updatedUnknown bool // the last change had an update to a component that the document has never had
@@ -169,10 +170,13 @@ func (d *Document) Snapshot() *Snapshot {
 	if d.shared == nil {
 		d.shared = slices.Clone(d.pages)
 	}
+	if d.order == nil {
+		d.order = new(keyOrder)
+	}
 	return &Snapshot{
 		timestamp: d.timestamp, gaps: d.Gaps, written: d.written, writtenBefore: d.writtenBefore,
 		changed: d.changed, record: d.record, noticed: d.Noticed,
-		epoch: d.epoch - 1, pages: d.shared, size: d.size, memory: d.memory, savedMemory: d.savedMemory,
+		epoch: d.epoch - 1, pages: d.shared, order: d.order, size: d.size, memory: d.memory, savedMemory: d.savedMemory,
 	}
 }
 

@@ -47,6 +47,7 @@ func placeKeys(d *Document, p *placement) {
 	if p.earlier == nil {
 		return
 	}
+	d.order = nil
 	first := p.known
 	for at := range p.earlier {
 		first = min(first, at)

@@ -32,6 +32,9 @@ func (p *Savepoint) TooMuchWork() bool { return p.doc.steps > maxSteps }
 func (p *Savepoint) Rollback() {
 	d, s := p.doc, p.before
 	d.Journal.rollBack(s.timestamp)
+	if d.Len() > s.Len() {
+		d.order = nil // other keys will take the positions
+	}
 	if len(d.index) > 2*s.Len() {
 		d.index = s.positions() // maps never shrink
 	}

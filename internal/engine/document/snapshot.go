@@ -27,6 +27,7 @@ type Snapshot struct {
 	gaps      meta.Gaps
 	epoch     uint64 // latest epoch that created anything in pages
 	pages     Components
+	order     *keyOrder // nil if the snapshot is not a document's
 	size      int
 	memory    int
 	// savedMemory is the sum of the pages' own.
@@ -164,7 +165,10 @@ func (s *Snapshot) WithoutTombstones() *Snapshot {
 }
 
 // clearComponents empties a snapshot under construction.
-func (s *Snapshot) clearComponents() { s.pages, s.size, s.memory, s.savedMemory = nil, 0, 0, 0 }
+func (s *Snapshot) clearComponents() {
+	s.pages, s.order = nil, nil
+	s.size, s.memory, s.savedMemory = 0, 0, 0
+}
 
 // add adds a component to a snapshot under construction.
 func (s *Snapshot) add(c *Component) {
