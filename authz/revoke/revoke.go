@@ -57,6 +57,7 @@ type List struct {
 	mu      sync.RWMutex
 	known   map[string]revocation // by name
 	changed time.Time             // when known was last updated
+	counted int                   // the active revocations at the last count, plus the records that have arrived since
 }
 
 // revocation is the stored record of a revocation.
@@ -107,10 +108,10 @@ func (l *List) Set(ctx context.Context, name string, until time.Time) error {
 	if err := l.syncUntil(ctx, time.Now().Add(-pollInterval)); err != nil { // too costly to reread for each Set in a bulk revocation
 		return err
 	}
-	before, active := l.lookup(name)
+	before, isFull := l.lookup(name)
 	now := l.now()
 	until = now.Add(time.Until(until))
-	if !before.isActive(now) && until.After(now) && active >= maxRevocations {
+	if !before.isActive(now) && until.After(now) && isFull {
 		return ErrTooMany
 	}
 	r := revocation{Until: until, Set: now}
@@ -127,19 +128,27 @@ func (l *List) Set(ctx context.Context, name string, until time.Time) error {
 	return nil
 }
 
-// lookup returns the record for name and the number of active revocations. It drops expired records.
-func (l *List) lookup(name string) (before revocation, active int) {
+// lookup returns the record for name, and whether the limit of active revocations is reached.
+func (l *List) lookup(name string) (before revocation, isFull bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.counted >= maxRevocations {
+		l.recountLocked()
+	}
+	return l.known[name], l.counted >= maxRevocations
+}
+
+// recountLocked counts the active revocations, and drops expired records.
+func (l *List) recountLocked() {
 	now := l.now()
+	l.counted = 0
 	for name, r := range l.known {
 		if !r.Until.After(now) {
 			delete(l.known, name)
 		} else if !r.Back {
-			active++
+			l.counted++
 		}
 	}
-	return l.known[name], active
 }
 
 func (l *List) write(ctx context.Context, name string, r revocation) error {
@@ -201,6 +210,7 @@ func (l *List) merge(received map[string]revocation) {
 	for name, r := range received {
 		if r.Set.After(l.known[name].Set) {
 			l.known[name] = r
+			l.counted++
 		}
 	}
 	l.changed = time.Now()

@@ -108,7 +108,7 @@ func TestRevocationsAreBounded(t *testing.T) {
 	l := New(nil)
 	now := time.Now()
 	for n := range maxRevocations {
-		l.known[fmt.Sprint(Client, n)] = revocation{Until: now.Add(time.Hour), Set: now}
+		l.merge(map[string]revocation{fmt.Sprint(Client, n): {Until: now.Add(time.Hour), Set: now}})
 	}
 	if err := l.Set(t.Context(), Client+"x", time.Now().Add(time.Hour)); !errors.Is(err, ErrTooMany) {
 		t.Errorf("one more: %v", err)
@@ -119,6 +119,27 @@ func TestRevocationsAreBounded(t *testing.T) {
 	if err := l.Set(t.Context(), Client+"x", time.Now().Add(time.Hour)); err != nil || !l.Holds("x", room.Grant{}) {
 		t.Error(err)
 	}
+}
+
+func TestRevocationsAreCountedOnlyAtTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(nil)
+		set := func(n int) error { return l.Set(t.Context(), fmt.Sprint(Client, n), time.Now().Add(time.Hour)) }
+		for n := range maxRevocations {
+			if n == maxRevocations/2 {
+				time.Sleep(2 * time.Hour)
+			}
+			if err := set(n); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if len(l.known) != maxRevocations || l.Holds("0", room.Grant{}) {
+			t.Errorf("below the limit, %d records are left", len(l.known))
+		}
+		if err := set(maxRevocations); err != nil || len(l.known) != maxRevocations/2+1 {
+			t.Errorf("at the limit, %d records are left: %v", len(l.known), err)
+		}
+	})
 }
 
 // In a bulk revocation, the cost of each does not grow with their number.
