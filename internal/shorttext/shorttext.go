@@ -1,4 +1,4 @@
-// Package shorttext writes errors and durations briefly, for logs, health checks and terminals.
+// Package shorttext writes errors and durations briefly, for logs, health checks and terminals, and reads such durations.
 package shorttext
 
 import (
@@ -26,7 +26,6 @@ func OneLine(err error) string {
 
 // Duration writes 1m rather than 1m0s.
 func Duration(d time.Duration) string {
-	const year = 365 * 24 * time.Hour
 	if d > year && d%year == 0 {
 		return fmt.Sprintf("%dy", d/year)
 	}

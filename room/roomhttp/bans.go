@@ -10,6 +10,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room"
 )
 
@@ -84,9 +85,9 @@ func (a *api) setBan(x *exchange) error {
 
 // parseTTL reads how long a ban or a revocation lasts.
 func parseTTL(text string) (time.Duration, error) {
-	ttl, err := time.ParseDuration(text)
+	ttl, err := shorttext.ParseDuration(text)
 	if err != nil || ttl <= 0 || ttl > maxBan {
-		return 0, problem(http.StatusBadRequest, "ttl must be a duration such as 30s, 10m or 24h, and at most 10 years")
+		return 0, problem(http.StatusBadRequest, "ttl must be a duration such as 10m, 24h or 30d, and at most 10 years")
 	}
 	return ttl, nil
 }

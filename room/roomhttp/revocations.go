@@ -69,7 +69,7 @@ type Whose struct {
 // Revoke is a request to create a revocation.
 type Revoke struct {
 	Whose
-	TTL string `json:"ttl" doc:"For how long, such as 1h."`
+	TTL string `json:"ttl" doc:"For how long, such as 1h or 30d."`
 }
 
 // Revocation is a revocation in effect.

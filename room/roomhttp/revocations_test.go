@@ -1,7 +1,9 @@
 package roomhttp
 
 import (
+	"math"
 	"testing"
+	"time"
 
 	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/room"
@@ -56,5 +58,17 @@ func TestSubjectsOfChanges(t *testing.T) {
 		if err != nil || got != want {
 			t.Errorf("%s: %s, %v", metadata, got, err)
 		}
+	}
+}
+
+func TestRevocationLastsForDays(t *testing.T) {
+	x := start(t, func(c *Config) { c.Revocations = revoke.New(nil) })
+	var made struct{ Until time.Time }
+	x.do("POST", "/v1/revocations", `{"subject":"ada","ttl":"30d"}`).is(201, `"*"`).decode(&made)
+	if days := time.Until(made.Until).Hours() / 24; math.Round(days) != 30 {
+		t.Errorf("it lasts for %v days", days)
+	}
+	for _, ttl := range []string{"0d", "-1d", "d", "11y", "4000000000d"} {
+		x.do("POST", "/v1/revocations", `{"subject":"ada","ttl":"`+ttl+`"}`).refused(400, "ttl must be")
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/rolename"
+	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -232,7 +233,7 @@ func (x *exchange) duration(name string, otherwise, lower, upper time.Duration) 
 	if text == "" {
 		return otherwise, nil
 	}
-	d, err := time.ParseDuration(text)
+	d, err := shorttext.ParseDuration(text)
 	if err != nil || d < lower || d > upper {
 		return 0, problem(http.StatusBadRequest, "%s must be a duration such as 30s, 10m or 24h, from %s to %s", name, lower, upper)
 	}

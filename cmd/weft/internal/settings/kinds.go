@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -173,23 +172,13 @@ func Duration(p *time.Duration, minimum time.Duration) Kind { return duration(p,
 // Retention is a [Duration] that may be 0, or many years.
 func Retention(p *time.Duration) Kind { return duration(p, 0, 100*year) }
 
-const day, year = 24 * time.Hour, 365 * day
+const year = 365 * 24 * time.Hour
 
 func duration(p *time.Duration, minimum, maximum time.Duration) Kind {
 	return trimmed(p, "DURATION", func(text string) (time.Duration, error) {
-		text = durationPart.ReplaceAllStringFunc(text, func(part string) string {
-			return strings.ToLower(strings.ReplaceAll(part, " ", ""))
-		})
-		v, err := time.ParseDuration(text)
-		for suffix, unit := range map[string]time.Duration{"d": day, "y": year} {
-			if number, ok := strings.CutSuffix(text, suffix); ok {
-				var n uint64
-				n, err = strconv.ParseUint(number, 10, 32)
-				v = time.Duration(min(n, uint64(maximum/unit)+1)) * unit // more could overflow
-			}
-		}
+		v, err := shorttext.ParseDuration(text)
 		if err != nil {
-			return 0, errors.New("is not a duration, such as 500ms, 1m30s, 30d or 1y")
+			return 0, err
 		}
 		if v < minimum || v > maximum {
 			return 0, fmt.Errorf("is not between %s and %s", shorttext.Duration(minimum), shorttext.Duration(maximum))
@@ -197,10 +186,6 @@ func duration(p *time.Duration, minimum, maximum time.Duration) Kind {
 		return v, nil
 	})
 }
-
-// durationPart matches the units that may have spaces around them, or capitals. M is left out,
-// because it may mean months.
-var durationPart = regexp.MustCompile(` *((?i:ms|s|h|d|y)|m) *`)
 
 // minDuration is the minimum for durations where zero makes no sense.
 const minDuration = time.Millisecond
