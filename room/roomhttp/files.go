@@ -203,7 +203,8 @@ func (a *api) pruneFiles(x *exchange) error {
 	if x.r.ContentLength != 0 { // a dry run that is asked for in a body must not become a real one
 		return problem(http.StatusBadRequest, "this operation takes no body; put dryRun and olderThan into the query")
 	}
-	o := files.PruneOptions{OlderThan: cmp.Or(olderThan, -1), DryRun: x.text("dryRun") == "true"}
+	x.dryRun = x.text("dryRun") == "true"
+	o := files.PruneOptions{OlderThan: cmp.Or(olderThan, -1), DryRun: x.dryRun}
 	done, err := a.files.Prune(x.r.Context(), x.room, o)
 	if err != nil {
 		return err

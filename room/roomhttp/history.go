@@ -240,6 +240,7 @@ func (a *api) revertChanges(x *exchange) error {
 	if err := decodeStrictly(text, &body); err != nil {
 		return err
 	}
+	x.dryRun = body.DryRun
 	r := history.Revert{DryRun: body.DryRun}
 	switch r.Span, err = spanOf(body.From, body.To); {
 	case err != nil:

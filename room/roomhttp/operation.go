@@ -92,6 +92,7 @@ type exchange struct {
 
 	untrack func() // lets the node stop without waiting for the response
 
+	dryRun     bool // the operation has been asked to change nothing
 	conditions conditions
 	repairs    *rules.List // nil unless the request's document is repaired before it is written
 }
@@ -132,7 +133,7 @@ func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
 		if x.user != "" {
 			log = log.With("for", truncate(x.user))
 		}
-		log.Info("API write request", "operation", x.name(), "room", truncate(x.room), "by", x.caller.ID(), "status", noted.answered(), "of", truncate(x.about()))
+		log.Info(x.auditMessage(), "operation", x.name(), "room", truncate(x.room), "by", x.caller.ID(), "status", noted.answered(), "of", truncate(x.about()))
 	}
 }
 
@@ -158,6 +159,14 @@ func (a *api) guard(x *exchange) (err error) {
 		return a.runIdempotent(x)
 	}
 	return x.op.do(x)
+}
+
+// auditMessage is the message of the audit line. A search of the log for writes must not find dry runs.
+func (x *exchange) auditMessage() string {
+	if x.dryRun {
+		return "API dry run"
+	}
+	return "API write request"
 }
 
 // name is the operation's name in the audit line, where an erasure must stand out from a deletion.

@@ -74,6 +74,7 @@ func (a *api) restoreRoom(x *exchange) error {
 	if err != nil {
 		return err
 	}
+	x.dryRun = r.DryRun
 	if err := a.fits(len(text)); err != nil {
 		return err
 	}
