@@ -207,3 +207,16 @@ await test('flow charts with branches, shortcuts and cycles are laid out without
     )
   }
 })
+
+await test('moving a note reads no other note', () => {
+  const board = new Board()
+  for (let n = 0; n < 50; n++) board.add({ id: `n${n}`, type: 'note', x: 300 * n, y: 0 })
+  const { scene } = board as unknown as { scene: { get(id: string): object } }
+  const get = scene.get.bind(scene)
+  const read = new Set<string>()
+  scene.get = (id) => (read.add(id), get(id))
+  board.update('n7', { y: 10 })
+  board.move('n7', { dx: 10 })
+  board.remove('n7')
+  assert.deepEqual([...read].filter(Boolean), ['n7'])
+})

@@ -45,8 +45,9 @@ export const linesOf = (scene: Scene): Line[] =>
     .filter((id) => scene.get(id).elbowArrow)
     .map((id) => storedLine(scene, id))
 
-export function arrowsAt(scene: Scene, shapes: Set<string | undefined>): string[] {
-  return scene.ids().filter((id) => scene.type(id) === 'arrow' && Object.values(endsOf(scene, id)).some((end) => shapes.has(end)))
+export function arrowsAt(scene: Scene, shapes: Set<string>): string[] {
+  const endsThere = (id: string) => Object.values(endsOf(scene, id)).some((end) => shapes.has(end))
+  return scene.connectors(shapes).filter((id) => scene.type(id) === 'arrow' && endsThere(id))
 }
 
 /** The editor writes an arrow's position as if it had no parent, so a bound arrow must have none. */
@@ -111,7 +112,7 @@ function placeLabel(scene: Scene, arrow: string): void {
 
 /** Raises an arrow that lies beneath a frame, which would hide it. */
 function raiseAboveFrames(scene: Scene, arrow: string): void {
-  const frames = scene.children(undefined).filter((id) => scene.type(id) === 'frame' && overlaps(scene.bounds(id), scene.bounds(arrow)))
+  const frames = scene.frames(undefined).filter((id) => overlaps(scene.bounds(id), scene.bounds(arrow)))
   if (scene.byRank([arrow, ...frames]).at(-1) !== arrow) scene.raise(arrow)
 }
 
@@ -137,11 +138,11 @@ function reroute(scene: Scene, arrows: string[], wanted: Pick<Link, 'fromSide' |
 }
 
 /** Updates the arrows of shapes that have changed. If the shapes have all moved by one offset, the arrows between them keep their form. */
-export function updateArrowsOf(scene: Scene, shapes: Set<string | undefined>, offset?: Point): void {
+export function updateArrowsOf(scene: Scene, shapes: Set<string>, offset?: Point): void {
   const stale = []
   for (const id of arrowsAt(scene, shapes)) {
     const { from, to } = endsOf(scene, id)
-    if (!offset || !shapes.has(from) || !shapes.has(to)) {
+    if (!offset || ![from, to].every((end) => end !== undefined && shapes.has(end))) {
       stale.push(id)
     } else if (!shapes.has(id)) {
       const { x, y } = scene.box(id)
@@ -156,9 +157,7 @@ export function updateArrowsOf(scene: Scene, shapes: Set<string | undefined>, of
 export function rerouteAround(scene: Scene, shape: string): void {
   if (scene.type(shape) === 'frame' || isLabel(scene, shape)) return
   const bounds = scene.bounds(shape)
-  const near = scene
-    .children(undefined)
-    .filter((id) => scene.get(id).elbowArrow && !scene.layer(id).locked && overlaps(scene.bounds(id), bounds))
+  const near = scene.elbowArrows(undefined).filter((id) => !scene.layer(id).locked && overlaps(scene.bounds(id), bounds))
   const blocked = near.map((id) => storedLine(scene, id)).filter((line) => line.from && line.to && touches(line, bounds, -2))
   reroute(
     scene,

@@ -103,9 +103,7 @@ export function add(scene: Scene, given: Addition, { template, place }: Surround
 function updateParentFrame(scene: Scene, id: string): void {
   if (isLabel(scene, id)) return
   reparent(scene, id, frameAround(scene, scene.bounds(id), id))
-  const frames = scene
-    .children(scene.parent(id))
-    .filter((other) => scene.type(other) === 'frame' && overlaps(scene.bounds(other), scene.bounds(id)))
+  const frames = scene.frames(scene.parent(id)).filter((other) => overlaps(scene.bounds(other), scene.bounds(id)))
   if (frames.some((frame) => frame !== id)) scene.raise(id)
 }
 

@@ -15,10 +15,10 @@ const isInteractive = (scene: Scene, id: string) => !scene.layer(id).locked && !
 
 /** Returns the innermost frame that surrounds an area, apart from one shape and its contents. */
 export function frameAround(scene: Scene, area: Rect, except?: string): string | undefined {
-  const isAround = (id: string) => id !== except && surrounds(scene.box(id), area) && scene.type(id) === 'frame' && isInteractive(scene, id)
+  const isAround = (id: string) => id !== except && surrounds(scene.box(id), area) && isInteractive(scene, id)
   let found: string | undefined
   for (;;) {
-    const inner = scene.byRank(scene.children(found).filter(isAround)).at(-1)
+    const inner = scene.byRank(scene.frames(found).filter(isAround)).at(-1)
     if (inner === undefined) return found
     found = inner
   }

@@ -51,7 +51,7 @@ export function group(scene: Scene, shapes: string[], given: GroupOptions): stri
   const options = validateMembers('group', given, ['id', 'text', 'inPlace', 'columns', 'x', 'y'])
   const frame = scene.newId(options.id)
   const ids = movable(scene, shapes)
-  const contents: Set<string | undefined> = scene.subtree(ids)
+  const contents = scene.subtree(ids)
   const arrows = arrowsAt(scene, contents)
   const chosen = givenCorner(options)
   if (options.inPlace) {

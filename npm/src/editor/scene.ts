@@ -11,11 +11,36 @@ const typesByTag = new Map([
 
 export const compare = (a: string, b: string) => Number(a > b) - Number(a < b)
 
+/** Sets of ids by a key. Each set is in the order in which its ids were last added. */
+class Index<Key> {
+  private readonly sets = new Map<Key, Set<string>>()
+
+  get(key: Key): string[] {
+    return [...(this.sets.get(key) ?? [])]
+  }
+
+  add(key: Key, id: string): void {
+    this.sets.set(key, (this.sets.get(key) ?? new Set<string>()).add(id))
+  }
+
+  delete(key: Key, id: string): void {
+    this.sets.get(key)?.delete(id)
+  }
+}
+
 /** The entities of a board as a tree of blocks, and the patch of all that was written to them. */
 export class Scene {
   private readonly entities = new Map<string, Components>()
   /** The ids of the blocks, by their parent. The blocks without a parent are under `undefined`. */
-  private readonly childrenOf = new Map<string | undefined, Set<string>>()
+  private readonly childrenOf = new Index<string | undefined>()
+  /** The same for the frames, and for the elbow arrows. */
+  private readonly framesOf = new Index<string | undefined>()
+  private readonly elbowsOf = new Index<string | undefined>()
+  /** The ids of the blocks that have a connector, by each of its stored ends and by their parent. */
+  private readonly connectorsOf = new Index<unknown>()
+  /** Numbers that ascend in the order of `ids`. */
+  private readonly serials = new Map<string, number>()
+  private nextSerial = 0
   /** A cache. If a block is in it, so are its ancestors. */
   private readonly boxes = new Map<string, Box>()
   private patch: Patch = {}
@@ -26,9 +51,9 @@ export class Scene {
       if (typeof fields !== 'object' || Array.isArray(state))
         throw new TypeError("Board takes a document's state: new Board(document.state)")
       const [id, name] = key.split(/\/(.*)/s)
-      if (!('_exists' in fields) || fields._exists) this.entities.set(id, { ...this.entities.get(id), [name]: { ...fields } })
+      if (!('_exists' in fields) || fields._exists) this.setComponent(id, name, { ...fields })
     }
-    for (const id of this.ids()) this.siblings(id).add(id)
+    for (const id of this.ids()) this.updateIndexes(id, 'add')
     this.topRank = this.ids()
       .map((id) => this.rank(id))
       .filter(isRank)
@@ -88,13 +113,38 @@ export class Scene {
   }
 
   children(parent: string | undefined): string[] {
-    return [...(this.childrenOf.get(parent) ?? [])]
+    return this.childrenOf.get(parent)
   }
 
-  private siblings(id: string): Set<string> {
+  /** Lists the children that are frames. */
+  frames(parent: string | undefined): string[] {
+    return this.framesOf.get(parent)
+  }
+
+  /** Lists the children that are elbow arrows. */
+  elbowArrows(parent: string | undefined): string[] {
+    return this.elbowsOf.get(parent)
+  }
+
+  /** Lists the blocks whose connector names one of some shapes, or that are a child of one, in the order of `ids`. */
+  connectors(shapes: Iterable<string>): string[] {
+    const found = new Set([...shapes].flatMap((shape) => this.connectorsOf.get(shape)))
+    return [...found].sort((a, b) => this.serials.get(a)! - this.serials.get(b)!)
+  }
+
+  /** A block must leave the indexes before it changes, and enter them again afterwards. */
+  private updateIndexes(id: string, action: 'add' | 'delete'): void {
+    const { connector, elbowArrow } = this.get(id)
     const parent = this.parent(id)
-    if (!this.childrenOf.has(parent)) this.childrenOf.set(parent, new Set())
-    return this.childrenOf.get(parent)!
+    this.childrenOf[action](parent, id)
+    if (this.type(id) === 'frame') this.framesOf[action](parent, id)
+    if (elbowArrow) this.elbowsOf[action](parent, id)
+    if (connector) for (const end of [connector.startBlock, connector.endBlock, parent]) this.connectorsOf[action](end, id)
+  }
+
+  private setComponent(id: string, name: string, fields: Record<string, unknown>): void {
+    if (!this.entities.has(id)) this.serials.set(id, this.nextSerial++)
+    this.entities.set(id, { ...this.get(id), [name]: fields })
   }
 
   /** Returns some blocks with all of their descendants. Without rules, parents may form a cycle. */
@@ -133,16 +183,17 @@ export class Scene {
 
   /** Writes the fields that differ, and creates the components that are missing. */
   write(id: string, components: Components): void {
-    if (this.get(id).block) this.siblings(id).delete(id)
+    if (this.get(id).block) this.updateIndexes(id, 'delete')
     for (const [name, given = {}] of Object.entries(components)) {
       const old = this.get(id)[name]
       const changes = Object.entries(given).filter(([field, value]) => JSON.stringify(value) !== JSON.stringify(old?.[field]))
       if (old && changes.length === 0) continue
+      // These are the editor's own fields. If an app has added migrations to a component, pages run them all.
       const fields = { ...(!old && { _exists: true, _version: null }), ...Object.fromEntries(changes) }
-      this.entities.set(id, { ...this.get(id), [name]: { ...old, ...fields } })
+      this.setComponent(id, name, { ...old, ...fields })
       this.patch[`${id}/${name}`] = { ...this.patch[`${id}/${name}`], ...fields }
     }
-    this.siblings(id).add(id)
+    this.updateIndexes(id, 'add')
     if (components.block) for (const moved of this.subtree([id])) this.boxes.delete(moved)
   }
 
@@ -164,10 +215,11 @@ export class Scene {
   /** Deletes blocks with all of their components and descendants. */
   delete(ids: string[]): void {
     const all = this.subtree(ids)
-    for (const id of all) this.siblings(id).delete(id)
+    for (const id of all) this.updateIndexes(id, 'delete')
     for (const id of all) {
       for (const name of Object.keys(this.get(id))) this.patch[`${id}/${name}`] = { _exists: false }
       this.entities.delete(id)
+      this.serials.delete(id)
       this.boxes.delete(id)
     }
   }
