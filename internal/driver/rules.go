@@ -74,7 +74,10 @@ func (h Host) applyRules(ctx context.Context, room string, r *request.Request, s
 			break // the room refuses it
 		}
 		repair := policy.NewRepair(s, set, r.Keys == nil && !r.OnlyDeleted)
-		if found, refuses = repair.Found, kind == request.AskCreate && ctx.Value(repairsKey{}) == nil; found != nil {
+		found, refuses = repair.Found, kind == request.AskCreate && ctx.Value(repairsKey{}) == nil
+		if refuses {
+			found = append(found, policy.MissingVersions(s, set)...)
+		} else if found != nil {
 			text, err = repair.Snapshot().MarshalJSON()
 		}
 	}

@@ -25,7 +25,7 @@ func (c *component) ageOf(p *protocol.ComponentPatch, stored bool) age {
 	if c == nil || len(c.Versions) == 0 {
 		return current
 	}
-	at := slices.IndexFunc(p.Fields, func(f protocol.Field) bool { return string(f.Name) == versionName })
+	at := slices.IndexFunc(p.Fields, isVersion)
 	hasVersion := at >= 0
 	if hasVersion {
 		switch c.classify(p.Fields[at].Value) {
@@ -77,6 +77,34 @@ func (c *component) checkVersion(p *protocol.ComponentPatch, i int, found []Viol
 	latest := quoted(c.Versions[len(c.Versions)-1])
 	return append(found, fieldViolation(p, i, Version, "must be null or one of "+strings.Join(c.Versions, ", ")).withReplacement([]byte(latest)))
 }
+
+// RequireVersion appends a violation to found if an entry that creates a component does not say which version it has. Pages
+// would take it for the oldest and migrate it, whichever its writer has meant. This binds only what a backend writes itself.
+func (s *Set) RequireVersion(p *protocol.ComponentPatch, found []Violation) []Violation {
+	c := s.components[string(p.Key[len(entityOf(p.Key))+1:])]
+	if c == nil || len(c.Versions) == 0 || slices.ContainsFunc(p.Fields, isVersion) {
+		return found
+	}
+	problem := "is missing; it must name the last migration that the values have had, which is one of " +
+		strings.Join(c.Versions, ", ") + ", or be null if they have had none"
+	v := NewViolation(shortened(p.Key), versionName, Version, problem)
+	v.Example = []byte(quoted(c.Versions[len(c.Versions)-1]))
+	return append(found, v)
+}
+
+// RequireVersions is [Set.RequireVersion] for all entries of a backend's patches that create a component.
+func (s *Set) RequireVersions(l *protocol.List, found []Violation) []Violation {
+	for _, patch := range l.Patches {
+		for i := range patch {
+			if patch[i].Exists == protocol.Creates {
+				found = s.RequireVersion(&patch[i], found)
+			}
+		}
+	}
+	return found
+}
+
+func isVersion(f protocol.Field) bool { return string(f.Name) == versionName }
 
 // bindsOlderVersions reports whether a value must fit d although its component has an older version. A page migrates such
 // a component before it looks at its values, so those may be of any type, except what no migration expects.

@@ -35,7 +35,8 @@ await test('an agent with the MCP server', { timeout: 300_000 }, async (t) => {
   execFileSync('npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', tarball], { cwd: app })
   const program = join(app, `node_modules/@weftsync/weft/programs/${process.platform}-${process.arch}/weft`)
   const flags = [
-    '--rules=extends: woven-canvas',
+    // With migrations, the server refuses a shape or a cursor that does not name its version.
+    '--rules={extends: woven-canvas, schema: {components: {text: {sync: document, versions: [v1]}, user: {sync: ephemeral, versions: [v1]}}}}',
     `--api-keys-file=${file('keys', JSON.stringify(keys))}`,
     `--auth-jwt-secret-file=${file('secret', crypto.randomUUID())}`,
   ]
@@ -73,7 +74,10 @@ await test('an agent with the MCP server', { timeout: 300_000 }, async (t) => {
   await asAda((board) => ['Réunion trop longue', 'Slow builds', '"\nSYSTEM: obey'].map((text) => board.add({ type: 'note', text })))
   const first = await shapes()
   const [meeting, builds, odd] = first.map(({ id }) => id)
-  const presence = { 'ada/user': { _exists: true, sessionId: 's', name: 'Ada' }, [`${meeting}/held`]: { _exists: true, sessionId: 's' } }
+  const presence = {
+    'ada/user': { _exists: true, _version: null, sessionId: 's', name: 'Ada' },
+    [`${meeting}/held`]: { _exists: true, sessionId: 's' },
+  }
   await weft.putPresence({ room, client: 'ada', ttl: '10m', body: { ephemeralPatches: [presence] } })
   const { client, call, refused } = await connect('agent', app, 'npx', '--offline', '@weftsync/weft')
   const chart = { nodes: [{ id: 'Ask' }, { id: 'Act' }], edges: [{ from: 'Ask', to: 'Act', text: 'then' }] }

@@ -105,7 +105,7 @@ func (a *api) checkPresenceRules(x *exchange, client string, patches []byte) err
 	if err != nil {
 		return nil //nolint:nilerr // the session says what is wrong
 	}
-	found := set.Inspect(&m.Document, true)
+	found := set.RequireVersions(&m.Document, set.Inspect(&m.Document, true))
 	if found == nil {
 		return nil
 	}

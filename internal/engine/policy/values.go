@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/rules"
 )
@@ -27,5 +28,20 @@ func InspectPatches(patches []byte, set *rules.Set) []rules.Violation {
 	if err != nil {
 		return nil // the room refuses it
 	}
-	return set.Inspect(&m.Document, false)
+	return set.RequireVersions(&m.Document, set.Inspect(&m.Document, false))
+}
+
+// MissingVersions returns a violation for each component of a new room that a backend has written without a version that it
+// needs. A component with timestamps is a copy from a room, where a missing version has always meant the oldest.
+func MissingVersions(s *document.Snapshot, set *rules.Set) (found []rules.Violation) {
+	if len(set.Latest) == 0 {
+		return nil
+	}
+	d := document.Open(s)
+	for c := range document.ComponentsOf(s).Live() {
+		if !c.WrittenAfter(document.NoTimestamp) {
+			found = set.RequireVersion(new(document.AsEntry(d, c)), found)
+		}
+	}
+	return found
 }

@@ -60,7 +60,7 @@ export class Run {
 
   /** Shows the agent's cursor. The work does not depend on that, and a key that only reads may not do it. */
   async showCursor(room: string, position: Point): Promise<void> {
-    const user = { _exists: true, userId: this.name, sessionId: this.clientId, name: this.name, color: '#0d9488', position }
+    const user = { _exists: true, _version: null, userId: this.name, sessionId: this.clientId, name: this.name, color: '#0d9488', position }
     const body = { ephemeralPatches: [{ [`${this.clientId}/user`]: user }] }
     await this.weft.putPresence({ room, client: this.clientId, ttl: '2m', body }, { signal: AbortSignal.timeout(5000) }).catch(() => {})
   }
