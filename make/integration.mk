@@ -14,6 +14,7 @@ test-npm: $(EDITOR_TEST)/node_modules/.package-lock.json ## install the npm pack
 	cd $(NPM_SOURCE) && node_modules/.bin/jiti test/package.test.ts
 	cd $(NPM_SOURCE) && node_modules/.bin/jiti test/board.test.ts && node_modules/.bin/jiti test/describe.test.ts
 	cd $(NPM_SOURCE) && WEFT_BIN='$(abspath $(BIN))' node_modules/.bin/jiti test/tools.test.ts
+	cd $(NPM_SOURCE) && WEFT_BIN='$(abspath $(BIN))' node_modules/.bin/jiti test/migrate.test.ts
 	cd $(NPM_SOURCE) && TARBALLS='$(abspath $(OUT))/test-npm/dist' $(INSTALL) redis-server -- node_modules/.bin/jiti test/mcp.test.ts
 	cd $(EDITOR_TEST) && npm run --silent build:start && WEFT='$(abspath $(OUT))/test-npm' $(INSTALL) chromium -- \
 	  $(SHELL) -c 'CHROMIUM=$$(type -P "$${CHROMIUM:-chromium}" chromium-browser google-chrome | head -1) exec node dist/start.test.js'

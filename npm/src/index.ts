@@ -2,6 +2,7 @@ import type { components } from './generated.js'
 
 export { type Client, createClient, type Input, type Operation, type Output } from './client.js'
 export type { Change, FollowInput } from './follow.js'
+export { type MigrateOptions, migrateRooms, type MigrationFailure, type MigrationProgress, type MigrationResult } from './migrate.js'
 export { type CallOptions, type ClientOptions, WeftError } from './request.js'
 export { type Credentials, mintToken, type TokenOptions } from './token.js'
 export type { ComponentsOf, EntityOf, StateOf } from './typed.js'

@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { isDeepStrictEqual, parseArgs } from 'node:util'
+import { type Definition, definitionsIn } from './definitions.js'
 import { importModule } from './modules.js'
 
 const usage = `Usage: weft schema [--out FILE] [--check] MODULE…
@@ -15,31 +16,8 @@ styles and images are passed over.
   --out FILE   where the schema is kept (default schema.json; - prints it)
   --check      write nothing, and fail if the file is missing or out of date`
 
-/** What defineCanvasComponent and defineCanvasSingleton return. */
-interface Definition {
-  name: string
-  sync: string
-  isSingleton?: boolean
-  migrations: { name: string }[]
-  schema: Record<string, { def: unknown }>
-}
-
 /** The schema's entries by name, as plain JSON values. */
 type Components = Map<string, unknown>
-
-// The app's copy of the client made the definitions, so they are recognized by their shape.
-const isDefinition = (value: Partial<Definition>): value is Definition =>
-  typeof value.name === 'string' && typeof value.sync === 'string' && typeof value.schema === 'object' && Array.isArray(value.migrations)
-
-/** Finds the definitions in a value and in the lists and objects that it holds. */
-function* definitionsIn(value: unknown, depth = 4, seen = new Set<unknown>()): Generator<Definition> {
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || seen.has(value)) return
-  if (isDefinition(value)) yield value
-  if (isDefinition(value) || depth === 0) return
-  seen.add(value)
-  for (const member of Object.values(value)) yield* definitionsIn(member, depth - 1, seen)
-  seen.delete(value)
-}
 
 function describe({ sync, isSingleton, migrations, schema }: Definition): unknown {
   const fields = Object.fromEntries(Object.entries(schema).map(([name, field]) => [name, field.def]))
