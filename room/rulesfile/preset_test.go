@@ -37,7 +37,7 @@ func TestSchemaKeepsThePresetsGuards(t *testing.T) {
 		{"block", "fields: {mine: {type: boolean}}", `"position":null`, `"mine":true`},
 		{"block", "sync: ephemeral, singleton: true, fields: {parentId: {type: boolean}, position: {type: ref}}", `"position":null`, `"parentId":"a"`},
 		{"block", "fields: {rank: {type: string, maxLength: 99, default: b1}}", `"rank":"b1"`, `"rank":"b10"`},
-		{"block", "versions: [v1], fields: {rank: {type: ref}}", `"_version":null,"rank":"b1"`, `"rank":"a1"`},
+		{"block", "versions: [v1], fields: {rank: {type: ref}}", `"_version":null,"rank":"b1"`, `"_version":"v1","rank":"a1"`},
 		{"penStroke", "", `"thickness":0`, `"thickness":0.5`},
 		{"penStroke", "fields: {thickness: {type: number, btype: float64}}", `"thickness":null`, `"thickness":16`},
 		{"penStroke", "fields: {points: {type: buffer, size: 9, elementDef: {type: number, btype: float64}}}", `"points":{"0":1e12}`, `"points":[-1e6,null]`},

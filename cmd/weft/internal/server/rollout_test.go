@@ -377,7 +377,8 @@ func TestStoppingNodeAnswersCallsThatNobodyElseCan(t *testing.T) {
 	t.Parallel()
 	env, flags := withArchive(t), clusterFlags(t)
 	nodes := []*clitest.Server{weft.Launch(t, env, flags("a")...).Ready(t), weft.Launch(t, env, flags("b")...).Ready(t)}
-	_ = nodes[0].Join(t, board).CloseNow()
+	_, err := callOnce(t.Context(), http.DefaultClient, "PUT", "http://"+nodes[0].Admin+"/v1/rooms/"+board, "")
+	succeeds(t, err)
 	photo := beginUpload(t, nodes[0], board, "photo")
 	nodes[0].Stop()
 	poll.Until(t, "the handover", func() bool {
