@@ -19,6 +19,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/setting"
@@ -123,7 +124,7 @@ func (n *Node) readCold(ctx context.Context, id string, q *request.Request) (*re
 // listTimeout is how long the archive may take to list or describe a page of rooms.
 const listTimeout = 10 * time.Second
 
-// addCold adds to infos those of the given rooms that exist in the archive.
+// addCold adds to infos those of the given rooms that the archive has, including deleted ones.
 func (n *Node) addCold(ctx context.Context, infos map[string]room.Info, ids []string) error {
 	if n.config.archive == nil || len(ids) == 0 {
 		return nil
@@ -135,8 +136,8 @@ func (n *Node) addCold(ctx context.Context, infos map[string]room.Info, ids []st
 		return archiveUnreadError(err)
 	}
 	for id, s := range summaries {
-		if s.Exists {
-			infos[id] = s.Info
+		if info, ok := meta.ListEntry(s.Info, s.Exists); ok {
+			infos[id] = info
 		}
 	}
 	return nil

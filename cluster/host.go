@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
@@ -116,7 +117,7 @@ func (n *Node) ownerOf(id string) string {
 
 // Info implements [room.Host].
 func (n *Node) Info(ctx context.Context, id string) (room.Info, error) {
-	infos, err := n.infos(ctx, []string{id})
+	infos, err := n.infos(ctx, []string{id}, false)
 	switch {
 	case err != nil:
 		return room.Info{}, err
@@ -133,8 +134,9 @@ func (n *Node) Info(ctx context.Context, id string) (room.Info, error) {
 	return a.Info, nil
 }
 
-// infos describes the given rooms in order, omitting any that do not exist. It loads no rooms.
-func (n *Node) infos(ctx context.Context, ids []string) ([]room.Info, error) {
+// infos describes the given rooms in order, omitting any that do not exist, unless withDeleted asks for
+// those that were deleted. It loads no rooms.
+func (n *Node) infos(ctx context.Context, ids []string, withDeleted bool) ([]room.Info, error) {
 	if err := n.current.Load().archiver.CheckSafe(ctx); err != nil {
 		return nil, err
 	}
@@ -172,11 +174,11 @@ func (n *Node) infos(ctx context.Context, ids []string) ([]room.Info, error) {
 	for at, id := range ids {
 		info, ok := checkpoints[id]
 		if a := answers[at]; a != nil {
-			info, ok = a.Info, a.Err() == nil
+			info, ok = meta.ListEntry(a.Info, a.Err() == nil)
 		} else if damaged[id] {
 			info, ok = room.Info{Damaged: true}, true
 		}
-		if ok {
+		if ok && (withDeleted || !info.Deleted) {
 			info.ID, info.Owner = id, n.ownerOf(id)
 			infos = append(infos, info)
 		}
@@ -279,7 +281,7 @@ func (n *Node) List(ctx context.Context, o room.ListOptions) (rooms []room.Info,
 		if err != nil {
 			return nil, false, err
 		}
-		infos, err := n.infos(ctx, some)
+		infos, err := n.infos(ctx, some, o.Deleted)
 		if err != nil {
 			return nil, false, err
 		}

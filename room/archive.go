@@ -78,7 +78,7 @@ type Archive interface {
 	// SaveProgress is Save with the changes that led to the snapshot. If the archive has changes that the
 	// snapshot lacks, it saves nothing and returns what it has.
 	SaveProgress(ctx context.Context, room string, p Progress) (ahead *Snapshot, err error)
-	// Describe describes those of the given rooms that exist, without reading their documents.
+	// Describe describes those of the given rooms that exist or were deleted, without reading their documents.
 	Describe(ctx context.Context, rooms []string) (map[string]Info, error)
 	// Record returns what it keeps of the rooms' history.
 	Record() history.Record

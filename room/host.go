@@ -81,6 +81,8 @@ var ErrNotListed = errors.New("the storage cannot list its rooms")
 type ListOptions struct {
 	Prefix, After string
 	Limit         int
+	// Deleted makes [Host.List] include the rooms that were deleted or erased.
+	Deleted bool
 }
 
 // Reasons for which a room refuses a request or a client.
@@ -116,6 +118,7 @@ var ErrDamaged = request.ErrDamaged
 //	LastChange *time.Time // when the document last changed; nil if unknown
 //	Owner      string     // the node that owns the room; empty if none, or if there is only one node
 //	Damaged    bool       // set by List if nothing else can be read of the room; see ErrDamaged
+//	Deleted    bool       // set by List; see ListOptions.Deleted
 type Info = meta.Info
 
 // Ban keeps a client out of a room. Its fields are:

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/request"
 )
 
 // Lister is a [Storage] that can list its rooms.
@@ -40,7 +43,7 @@ func (m *Manager) List(ctx context.Context, o ListOptions) (rooms []Info, more b
 		}
 		for _, id := range ids {
 			info, err := lookup(id)
-			if errors.Is(err, ErrNoRoom) || errors.Is(err, ErrBadSnapshot) {
+			if errors.Is(err, ErrNoRoom) || errors.Is(err, ErrBadSnapshot) || info.Deleted && !o.Deleted {
 				continue
 			}
 			if err != nil {
@@ -80,13 +83,38 @@ func (m *Manager) infoLookup(ctx context.Context, ids []string, changed map[stri
 	}
 	return func(id string) (Info, error) {
 		if loaded[id] {
-			return m.Info(ctx, id)
+			return m.liveInfo(ctx, id)
 		}
 		if info, exists := stored[id]; exists {
 			return info, nil
 		}
 		return Info{}, ErrNoRoom
 	}, nil
+}
+
+// liveInfo describes a room that is ahead of its storage. It does not postpone the room's eviction, or a backend that
+// lists its rooms regularly would keep them all in memory.
+func (m *Manager) liveInfo(ctx context.Context, id string) (Info, error) {
+	q := &request.Request{Kind: request.AskInfo}
+	var a *request.Answer
+	var err error
+	r, loaded := m.Existing(id)
+	if loaded && !r.mayBeOutdated() {
+		a = r.doRequest(q)
+	}
+	if a != nil {
+		err = cmp.Or(r.awaitDurable(ctx, q, a), a.Err())
+	} else {
+		a, err = m.doRequest(ctx, id, q)
+	}
+	if a == nil || err != nil && !errors.Is(err, ErrNoRoom) {
+		return Info{}, err
+	}
+	a.Info.ID = id
+	if info, ok := meta.ListEntry(a.Info, err == nil); ok {
+		return info, nil
+	}
+	return Info{}, ErrNoRoom
 }
 
 // aheadOfStorage reports whether memory or the write-ahead log may have a later state of a room than its storage.
@@ -133,7 +161,7 @@ func (m *Manager) candidates(ctx context.Context, prefix, after string, limit in
 type cachedInfo struct {
 	changed time.Time // when it was saved
 	info    Info
-	exists  bool
+	listed  bool
 }
 
 const (
@@ -147,7 +175,7 @@ const (
 // not kept there.
 func (m *Manager) storedInfo(ctx context.Context, id string, changed time.Time) (Info, error) {
 	if m.aheadOfStorage(id) || m.config.Storage == nil {
-		return m.Info(ctx, id)
+		return m.liveInfo(ctx, id)
 	}
 	m.mu.Lock()
 	known, ok := m.infoCache[id]
@@ -160,14 +188,14 @@ func (m *Manager) storedInfo(ctx context.Context, id string, changed time.Time) 
 		}
 		known = cachedInfo{changed: changed}
 		if s != nil {
-			known.info, known.exists = engine.StoredInfo(s, nil)
+			known.info, known.listed = meta.ListEntry(engine.StoredInfo(s, nil))
 		}
 		known.info.ID = id
 		if time.Since(changed) > clockStep { // otherwise another save could have the same time
 			m.cacheInfo(id, known)
 		}
 	}
-	if !known.exists {
+	if !known.listed {
 		return Info{}, ErrNoRoom
 	}
 	return known.info, nil

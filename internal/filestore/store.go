@@ -17,6 +17,7 @@
 //	cache.go    reading a file once for many readers
 //	reader.go   reading, checking and copying a file
 //	prune.go    removing the files that nothing names
+//	usage.go    the space that rooms' files take
 //	sniff.go    a file's type
 package filestore
 

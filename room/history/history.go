@@ -65,6 +65,13 @@ func OnBehalfOf(ctx context.Context, subject string) context.Context {
 	return driver.WithUser(ctx, subject)
 }
 
+// StoredBytes returns the space that the given rooms take in the archive, apart from their files. It does not wait for
+// changes that are not archived yet.
+func (h *History) StoredBytes(ctx context.Context, rooms []string) (int64, error) {
+	bytes, err := h.config.Record.StoredBytes(ctx, rooms)
+	return bytes, wrapUnread(err)
+}
+
 // outline returns a room's outline, in which the given moment is final: the room is archived first
 // unless the record already has a later change.
 func (h *History) outline(ctx context.Context, room string, upto Moment) (Outline, error) {

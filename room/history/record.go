@@ -22,6 +22,9 @@ type Record interface {
 	Pin(ctx context.Context, room, name string, at Moment, reserve func(bytes int) error) (Version, error)
 	// Unpin removes the version with an id. It may return [ErrNoVersion].
 	Unpin(ctx context.Context, room, id string) error
+	// StoredBytes sums the compressed sizes of what is kept of the given rooms, without reading a document. An erased room
+	// counts as nothing, and so does what is damaged.
+	StoredBytes(ctx context.Context, rooms []string) (int64, error)
 }
 
 // Outline says what is kept of a room.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,12 +24,12 @@ func (x *fixture) same(got, want any) {
 	}
 }
 
-// filled checks that no member of a struct is zero, except Damaged, Role and Subject. The member node, which names a node,
+// filled checks that no member of a struct is zero, except Damaged, Deleted, Role and Subject. The member node, which names a node,
 // must be set only if there are several hosts.
 func (x *fixture) filled(v any, node string) {
 	x.Helper()
 	for member, value := range reflect.ValueOf(v).Fields() {
-		if value.IsZero() && member.Name != "Damaged" && member.Name != "Role" && member.Name != "Subject" && (member.Name != node || len(x.hosts) > 1) {
+		if value.IsZero() && !slices.Contains([]string{"Damaged", "Deleted", "Role", "Subject"}, member.Name) && (member.Name != node || len(x.hosts) > 1) {
 			x.Errorf("%s is empty in %+v", member.Name, v)
 		}
 	}

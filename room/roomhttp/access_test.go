@@ -68,6 +68,7 @@ var rights = map[string]struct {
 	"uncordonNode":   {Nodes, false},
 	"listPartitions": {Nodes, false},
 
+	"getUsage":   {RoomsRead, false}, // only the key's rooms
 	"listExport": {RoomsRead, false}, // only the key's rooms
 	"exportRoom": {RoomsRead, aboutRoom},
 	"ban":        {Sessions, aboutRoom},

@@ -208,7 +208,7 @@ func nothing(w http.ResponseWriter, _ *http.Request) {
 
 // operations returns all API operations.
 func (a *api) operations() []operation {
-	return slices.Concat(a.roomOperations(), a.exportOperations(), a.documentOperations(), a.entityOperations(), a.schemaOperations(),
+	return slices.Concat(a.roomOperations(), a.usageOperations(), a.exportOperations(), a.documentOperations(), a.entityOperations(), a.schemaOperations(),
 		a.changeOperations(), a.historyOperations(), a.versionOperations(), a.fileOperations(), a.ruleOperations(),
 		a.sessionOperations(), a.banOperations(), a.subjectOperations(), a.presenceOperations(), a.sayOperations(), a.nodeOperations(), a.eventOperations(), a.traceOperations(),
 		a.revocationOperations(), a.webhookOperations(), a.partitionOperations(), a.archiveOperations(), a.meOperations())

@@ -24,7 +24,7 @@ func (a *api) exportOperations() []operation {
 			method: "GET", path: "/v1/export", id: "listExport", scope: RoomsRead,
 			summary: "Lists what a backup must read: the ids of all rooms, including those that were deleted or cannot be read.",
 			params: []*huma.Param{
-				query("after", "string", "Only rooms after this one: `next` from the previous page."), pageLimit,
+				prefixParam, query("after", "string", "Only rooms after this one: `next` from the previous page."), pageLimit,
 				query("only", "string", "`redis` leaves out the rooms that are only in a cluster's archive, and works while that is lost."),
 			},
 			status: http.StatusOK, responseBody: asJSON(Export{}), errors: []int{http.StatusNotImplemented},
@@ -63,7 +63,7 @@ func (a *api) listExport(x *exchange, host room.Exporter) error {
 			return err
 		}
 	}
-	for _, o.Prefix = range x.prefixes("") {
+	for _, o.Prefix = range x.prefixes(x.text("prefix")) {
 		for more := true; more && len(page.Items) <= limit; {
 			var ids []string
 			if ids, more, err = list(x.r.Context(), o); err != nil {
@@ -98,10 +98,10 @@ func exportList(only string, host room.Exporter) (func(context.Context, room.Lis
 	return cluster.ExportIDsInRedis, nil
 }
 
-// besideRooms tells a backup about what is not in any room. That does not concern a caller that has
-// only some of the rooms.
+// besideRooms tells a backup about what is not in any room. That does not concern a caller that has,
+// or asks for, only some of the rooms.
 func (a *api) besideRooms(x *exchange, page *Export) (err error) {
-	if !slices.Equal(x.prefixes(""), []string{""}) {
+	if !slices.Equal(x.prefixes(x.text("prefix")), []string{""}) {
 		return nil
 	}
 	if host, ok := a.config.Host.(room.Unlister); ok {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -68,7 +69,7 @@ func (a *api) fileOperations() []operation {
 		method: "GET", path: "/v1/files", id: "listRoomsWithFiles", scope: RoomsRead,
 		summary: "Lists the ids of the rooms that have files, in no useful order. A page may be short before the last. " +
 			"It also answers while files are off, so that a backup does not overlook them.",
-		params: page, status: http.StatusOK, responseBody: asJSON(List[string]{}),
+		params: append(page, prefixParam), status: http.StatusOK, responseBody: asJSON(List[string]{}),
 		do: a.listRoomsWithFiles,
 	})
 }
@@ -149,7 +150,7 @@ func (a *api) listRoomsWithFiles(x *exchange) error {
 		return err
 	}
 	for _, id := range rooms {
-		if x.caller.May(RoomsRead, id) {
+		if strings.HasPrefix(id, x.text("prefix")) && x.caller.May(RoomsRead, id) {
 			allowed = append(allowed, id)
 		}
 	}

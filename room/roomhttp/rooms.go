@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -23,7 +21,8 @@ func (a *api) roomOperations() []operation {
 			method: "GET", path: "/v1/rooms", id: "listRooms", scope: RoomsRead,
 			summary: "Lists rooms, including those without sessions, sorted bytewise by id.",
 			params: []*huma.Param{
-				query("prefix", "string", "Only rooms whose ids begin with this prefix."),
+				prefixParam,
+				query("deleted", "boolean", "Also lists the rooms that were deleted or erased."),
 				query("after", "string", "Only rooms after this one: `next` from the previous page."),
 				pageLimit,
 			},
@@ -83,6 +82,7 @@ type Room struct {
 	LastChange *time.Time `json:"lastChange" doc:"When its document was changed last; null if that is not known."`
 	Owner      string     `json:"owner" doc:"The name of the node that owns it."`
 	Damaged    bool       `json:"damaged,omitempty" doc:"Only in the list: the room is damaged in the archive or in Redis, and nothing else is known of it. See docs/recovery.md."`
+	Deleted    bool       `json:"deleted,omitempty" doc:"Only in a list with deleted=true: the room was deleted or erased."`
 
 	At *Point `json:"at,omitempty" doc:"Only for a copy of an earlier moment: the state of the original that was taken."`
 	Repairs
@@ -127,54 +127,7 @@ func (x *exchange) limit() (int, error) {
 // shown converts room info to its API form.
 func (a *api) shown(i room.Info) Room {
 	i.Owner = cmp.Or(i.Owner, a.config.Node)
-	return Room{ID: i.ID, Timestamp: i.Timestamp, Keys: i.Keys, Bytes: i.Bytes, Sessions: i.Sessions, LastChange: i.LastChange, Owner: i.Owner, Damaged: i.Damaged}
-}
-
-func (a *api) listRooms(x *exchange) error {
-	limit, err := x.limit()
-	if err != nil {
-		return err
-	}
-	page := List[Room]{Items: []Room{}}
-	o := room.ListOptions{After: x.text("after"), Limit: limit + 1}
-	for _, o.Prefix = range x.prefixes(x.text("prefix")) {
-		for more := true; more; {
-			var rooms []room.Info
-			if rooms, more, err = a.config.Host.List(x.r.Context(), o); err != nil {
-				return err
-			}
-			for _, r := range rooms {
-				o.After = r.ID
-				if !x.caller.May(RoomsRead, r.ID) {
-					continue
-				}
-				if len(page.Items) == limit {
-					page.Next = &page.Items[limit-1].ID
-					return x.send(http.StatusOK, page)
-				}
-				page.Items = append(page.Items, a.shown(r))
-			}
-		}
-	}
-	return x.send(http.StatusOK, page)
-}
-
-// prefixes returns sorted, non-overlapping prefixes that cover the rooms the caller may see whose
-// ids start with asked.
-func (x *exchange) prefixes(asked string) (list []string) {
-	narrow, ok := x.caller.(Narrow)
-	if !ok {
-		return []string{asked}
-	}
-	for _, p := range slices.Sorted(slices.Values(narrow.RoomPrefixes())) {
-		if strings.HasPrefix(asked, p) {
-			return []string{asked}
-		}
-		if strings.HasPrefix(p, asked) && (len(list) == 0 || !strings.HasPrefix(p, list[len(list)-1])) {
-			list = append(list, p)
-		}
-	}
-	return list
+	return Room{ID: i.ID, Timestamp: i.Timestamp, Keys: i.Keys, Bytes: i.Bytes, Sessions: i.Sessions, LastChange: i.LastChange, Owner: i.Owner, Damaged: i.Damaged, Deleted: i.Deleted}
 }
 
 func (a *api) getRoom(x *exchange) error {

@@ -89,6 +89,9 @@ type CopyOptions struct {
 	Replace []string
 	// Quick trusts the objects that the target has. Otherwise each is read, and copied again if it is damaged.
 	Quick bool
+	// Prefix, unless it is empty, selects the rooms whose ids begin with it. The target is then an archive of its own, whose
+	// id follows from this archive's id and the prefix. It gets no cluster name, no revocations and nothing about other rooms.
+	Prefix string
 }
 
 // Copy is [Archive.CopyWith] without options.

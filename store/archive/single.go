@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/internal/writebehind"
@@ -244,8 +245,8 @@ func (s *Single) Describe(ctx context.Context, ids []string) (map[string]room.In
 	}
 	infos := map[string]room.Info{}
 	for id, summary := range summaries {
-		if summary.Exists {
-			infos[id] = summary.Info
+		if info, ok := meta.ListEntry(summary.Info, summary.Exists); ok {
+			infos[id] = info
 		}
 	}
 	return infos, nil

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
@@ -43,7 +44,7 @@ func decodeInfo(text string) (info room.Info, ok bool) {
 }
 
 // Infos returns the summaries from the rooms' checkpoints, by room id. rooms maps ids to
-// partitions. Rooms that do not exist are omitted. A checkpoint without a summary, such as one that
+// partitions. Rooms that have never existed are omitted. A checkpoint without a summary, such as one that
 // could not be migrated, gets an empty one: its room must not seem to be missing. absent lists the
 // rooms that have no checkpoint.
 func (r *Store) Infos(ctx context.Context, rooms map[string]int) (infos map[string]room.Info, absent []string, err error) {
@@ -70,9 +71,10 @@ func (r *Store) Infos(ctx context.Context, rooms map[string]int) (infos map[stri
 			continue
 		}
 		timestamp, _ := cmd.Val()[1].(string)
-		info, ok := decodeInfo(text)
-		if _, err := fmt.Sscan(timestamp, &info.Timestamp); ok && err == nil {
-			info.ID = id
+		info, exists := decodeInfo(text)
+		info.ID = id
+		_, err := fmt.Sscan(timestamp, &info.Timestamp)
+		if info, ok := meta.ListEntry(info, exists); ok && err == nil {
 			infos[id] = info
 		}
 	}

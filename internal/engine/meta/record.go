@@ -109,4 +109,14 @@ type Info struct {
 	Owner string `json:"owner"`
 	// Damaged is set in a list of rooms if nothing else can be read of this room.
 	Damaged bool `json:"damaged,omitempty"`
+	// Deleted is set in a list of rooms if the room was deleted or erased.
+	Deleted bool `json:"deleted,omitempty"`
+}
+
+// ListEntry returns a room's entry in a list that includes deleted rooms. ok is false if the room has never had a document.
+func ListEntry(i Info, exists bool) (_ Info, ok bool) {
+	if exists {
+		return i, true
+	}
+	return Info{ID: i.ID, Timestamp: i.Timestamp, LastChange: i.LastChange, Deleted: true}, i.Timestamp > 0
 }

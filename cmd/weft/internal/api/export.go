@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
-	"strconv"
 
 	"github.com/weftsync/weft/room"
 )
@@ -24,7 +22,7 @@ func (c *Client) firstPage(ctx context.Context) (p exportPage, err error) {
 	return p, err
 }
 
-// ExportIDs implements [room.Exporter], but ignores the prefix. A server of an earlier version lists
+// ExportIDs implements [room.Exporter]. A server of an earlier version lists
 // only the rooms that exist and that it can read; see [Client.Outdated].
 func (c *Client) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
 	var p exportPage
@@ -45,10 +43,8 @@ func (c *Client) ExportIDs(ctx context.Context, o room.ListOptions) (ids []strin
 // ExportIDsInRedis is [Client.ExportIDs] without the rooms that are only in a cluster's archive.
 func (c *Client) ExportIDsInRedis(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
 	var p exportPage
-	query := url.Values{"only": {"redis"}, "limit": {strconv.Itoa(o.Limit)}}
-	if o.After != "" {
-		query.Set("after", o.After)
-	}
+	query := listQuery(o)
+	query.Set("only", "redis")
 	_, err = c.JSON(ctx, Request{Method: http.MethodGet, Path: "/export", Query: query, Retry: true}, &p)
 	return p.Items, p.Next != nil, err
 }

@@ -13,13 +13,13 @@ import (
 	"github.com/weftsync/weft/internal/filestore"
 )
 
-// RoomsWithFiles lists the rooms that have files. A server of an earlier version has none.
-func (c *Client) RoomsWithFiles(ctx context.Context) ([]string, error) {
+// RoomsWithFiles lists the rooms that have files, and whose ids begin with prefix. A server of an earlier version has none.
+func (c *Client) RoomsWithFiles(ctx context.Context, prefix string) ([]string, error) {
 	rooms, err := all[string](ctx, c, "/files")
 	if isUnsupported(err) {
 		return nil, nil
 	}
-	return rooms, err
+	return slices.DeleteFunc(rooms, func(id string) bool { return !strings.HasPrefix(id, prefix) }), err
 }
 
 // FilesOf returns a room's files on the server. It sends no request.
@@ -38,7 +38,7 @@ func (f Files) All(ctx context.Context) ([]filestore.Info, error) {
 		return nil, nil
 	}
 	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusNotImplemented {
-		if rooms, _ := f.client.RoomsWithFiles(ctx); !slices.Contains(rooms, f.room) {
+		if rooms, _ := f.client.RoomsWithFiles(ctx, f.room); !slices.Contains(rooms, f.room) {
 			return nil, nil
 		}
 	}

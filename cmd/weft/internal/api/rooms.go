@@ -50,12 +50,19 @@ type page[T any] struct {
 
 // get reads a page of a list.
 func (c *Client) get(ctx context.Context, path string, o room.ListOptions, into any) error {
+	_, err := c.JSON(ctx, Request{Method: http.MethodGet, Path: path, Query: listQuery(o), Retry: true}, into)
+	return err
+}
+
+func listQuery(o room.ListOptions) url.Values {
 	query := url.Values{"limit": {strconv.Itoa(cmp.Or(o.Limit, 1000))}}
 	if o.After != "" {
 		query.Set("after", o.After)
 	}
-	_, err := c.JSON(ctx, Request{Method: http.MethodGet, Path: path, Query: query, Retry: true}, into)
-	return err
+	if o.Prefix != "" {
+		query.Set("prefix", o.Prefix)
+	}
+	return query
 }
 
 // all reads a whole list.

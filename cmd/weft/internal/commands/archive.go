@@ -126,13 +126,14 @@ func (p program) archiveCopy() cli.Command {
 		o  archive.CopyOptions
 	)
 	own := to.Flags("to", "where the copy is kept, in the form of archive-url: an empty location, or an earlier copy, which gets only what has changed")
-	own = append(own,
+	prefix := prefixFlag(&o.Prefix, "copy only the rooms whose ids begin with this, to an archive of their own, without revocations")
+	own = append(own, prefix,
 		&settings.Setting{Name: "quick", FlagOnly: true, Kind: settings.Switch(&o.Quick), Default: "false",
 			Usage: "do not check the objects that are already in the copy for damage"},
 		&settings.Setting{Name: "replace", FlagOnly: true, Kind: settings.Repeated(&o.Replace, "ROOM"),
 			Usage: "overwrite this room in the copy even if the archive has lost some of its data; that data is then gone for good; may be repeated"})
 	return onArchive("archive copy", "copy the archive, as a backup or to move it; nodes may be running", own, func(ctx context.Context, url string) error {
-		if err := to.ReadFile(settings.Table{{Settings: own}}); err != nil {
+		if err := cmp.Or(checkPrefix(prefix, nil), to.ReadFile(settings.Table{{Settings: own}})); err != nil {
 			return err
 		}
 		if to.URL == "" {

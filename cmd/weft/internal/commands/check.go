@@ -24,15 +24,18 @@ func (p program) check() cli.Command {
 	var (
 		r              remote
 		repair, dryRun bool
+		prefix         string
 	)
+	byPrefix := prefixFlag(&prefix, "only the rooms whose ids begin with this")
 	table := settings.Table{{Settings: []*settings.Setting{
+		byPrefix,
 		{Name: "repair", FlagOnly: true, Kind: settings.Switch(&repair), Default: "false", Usage: "repair each room in one change, which connected clients receive and which can be reverted"},
 		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&dryRun), Default: "false", Usage: "with --repair, change nothing, and list what would be repaired"},
 		jsonSwitch(&r.asJSON, "print the rooms that break the rules, were repaired or have failed as JSON"),
 	}}, r.group()}
 	return cli.Command{Name: "check", Args: "[ROOM…]", Usage: "find or repair violations of the server's rules in stored rooms; checks all rooms by default", Table: table, Run: func(ctx context.Context, from settings.Sources) error {
 		ids, problems := table.Read(from)
-		if err := cmp.Or(problems...); err != nil {
+		if err := cmp.Or(cmp.Or(problems...), checkPrefix(byPrefix, ids)); err != nil {
 			return err
 		}
 		if slices.Contains(ids, "") {
@@ -44,7 +47,7 @@ func (p program) check() cli.Command {
 			return errors.New("the server has no rules, so nothing was checked: start it with --rules-file")
 		}
 		c := &checkRun{p: p, server: &r, repairs: repair && !dryRun, named: len(ids) > 0, progress: newProgress(p.Stderr), Rooms: []checkedRoom{}}
-		return c.end(c.run(ctx, ids), repair && dryRun)
+		return c.end(c.run(ctx, ids, prefix), repair && dryRun)
 	}}
 }
 
@@ -75,9 +78,9 @@ type checkedRoom struct {
 // maxConcurrentChecks is how many rooms are checked concurrently.
 const maxConcurrentChecks = 4
 
-// run checks the rooms, or all if there are none. An error explains why some were not attempted.
-func (c *checkRun) run(ctx context.Context, ids []string) error {
-	for o, more := (room.ListOptions{}), !c.named; more; {
+// run checks the rooms, or all with the prefix if there are none. An error explains why some were not attempted.
+func (c *checkRun) run(ctx context.Context, ids []string, prefix string) error {
+	for o, more := (room.ListOptions{Prefix: prefix}), !c.named; more; {
 		page, hasMore, err := c.server.ExportIDs(ctx, o)
 		if err != nil {
 			return err

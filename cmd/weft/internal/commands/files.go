@@ -97,7 +97,10 @@ func (p program) filesDelete() cli.Command {
 
 func (p program) filesPrune() cli.Command {
 	run := &pruneRun{p: p, Rooms: []prunedRoom{}}
+	var prefix string
+	byPrefix := prefixFlag(&prefix, "only the rooms whose ids begin with this")
 	table := settings.Table{{Settings: []*settings.Setting{
+		byPrefix,
 		{Name: "older-than", FlagOnly: true, Kind: settings.Retention(&run.olderThan), Default: "7d",
 			Usage: "keep files that were uploaded or used in the document within this time, since an edit or an undo may still refer to them; 0 disables this"},
 		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&run.dryRun), Default: "false", Usage: "change nothing, and list what would be removed"},
@@ -106,19 +109,25 @@ func (p program) filesPrune() cli.Command {
 	const usage = "remove the files that neither a room's document nor its history refers to; checks all rooms by default"
 	return cli.Command{Name: "files prune", Args: "[ROOM…]", Usage: usage, Table: table, Run: func(ctx context.Context, from settings.Sources) (err error) {
 		ids, problems := table.Read(from)
-		if err := cmp.Or(problems...); err != nil {
+		if err := cmp.Or(cmp.Or(problems...), checkPrefix(byPrefix, ids)); err != nil {
 			return err
 		}
 		if slices.Contains(ids, "") {
 			return settings.UsageError("ROOM is empty")
 		}
+		run.progress = newProgress(p.Stderr)
+		defer run.progress.clear()
 		if len(ids) == 0 {
-			if ids, err = run.server.RoomsWithFiles(ctx); err != nil {
+			stop := run.progress.wait("listing the rooms that have files")
+			ids, err = run.server.RoomsWithFiles(ctx, prefix)
+			if stop(); err != nil {
 				return err
 			}
 		}
 		slices.Sort(ids)
-		for _, id := range slices.Compact(ids) {
+		ids = slices.Compact(ids)
+		for done, id := range ids {
+			run.progress.update("rooms: %d of %d", done, len(ids))
 			if err := run.room(ctx, id); err != nil {
 				return fmt.Errorf("not all rooms were processed: %w", err)
 			}
@@ -133,6 +142,7 @@ type pruneRun struct {
 	server    remote
 	olderThan time.Duration
 	dryRun    bool
+	progress  *progress
 
 	Rooms []prunedRoom `json:"rooms"`
 }
@@ -148,7 +158,11 @@ func (r *pruneRun) room(ctx context.Context, id string) error {
 	done := prunedRoom{Room: id}
 	query := url.Values{"olderThan": {r.olderThan.String()}, "dryRun": {strconv.FormatBool(r.dryRun)}}
 	request := client.Request{Method: http.MethodPost, Path: client.Path("rooms", id, "prune-files"), Query: query, Retry: true}
-	switch _, err := r.server.JSON(ctx, request, &done.PrunedFiles); {
+	_, err := r.server.JSON(ctx, request, &done.PrunedFiles)
+	if err != nil || done.InUse || len(done.Removed) > 0 {
+		r.progress.clear()
+	}
+	switch {
 	case err != nil && (isFatal(err) || ctx.Err() != nil):
 		return err
 	case err != nil:
@@ -167,6 +181,7 @@ func (r *pruneRun) room(ctx context.Context, id string) error {
 }
 
 func (r *pruneRun) end() (err error) {
+	r.progress.clear()
 	var removed, kept int
 	var bytes uint64
 	for _, room := range r.Rooms {

@@ -23,20 +23,30 @@ func (p program) rooms() cli.Command {
 		r             remote
 		prefix, after string
 		limit         int
+		deleted       bool
 	)
 	own := []*settings.Setting{
-		{Name: "prefix", FlagOnly: true, Kind: settings.Text(&prefix, "TEXT"), Usage: "only rooms whose ids have this prefix"},
+		prefixFlag(&prefix, "only the rooms whose ids begin with this"),
+		{Name: "deleted", FlagOnly: true, Kind: settings.Switch(&deleted), Default: "false", Usage: "also list the rooms that were deleted or erased"},
 		{Name: "after", FlagOnly: true, Kind: settings.Text(&after, "ID"), Usage: "only rooms after this one"},
 		{Name: "limit", FlagOnly: true, Kind: settings.Count(&limit, 0), Default: "0", Usage: "maximum number to list; 0 for all"},
 	}
 	return p.remote("rooms", "", "list rooms", own, &r, func(ctx context.Context, _ []string) error {
-		rooms, err := listAll[json.RawMessage](ctx, &r, "/rooms", queryOf("prefix", prefix, "after", after), limit)
-		if err != nil {
+		query := queryOf("prefix", prefix, "after", after)
+		if deleted {
+			query.Set("deleted", "true")
+		}
+		stop := newProgress(p.Stderr).wait("listing rooms")
+		rooms, err := listAll[json.RawMessage](ctx, &r, "/rooms", query, limit)
+		if stop(); err != nil {
 			return err
 		}
 		return printList(p, &r, rooms, []string{"ROOM", "SESSIONS", "KEYS", "BYTES", "CHANGED", "OWNER"}, rowOf(func(i room.Info) []cell {
 			if i.Damaged {
 				return []cell{{text: printable(i.ID)}, {}, {}, {}, {text: "damaged: see docs/recovery.md"}, {text: i.Owner}}
+			}
+			if i.Deleted {
+				return []cell{{text: printable(i.ID)}, {right: true}, {right: true}, {right: true}, {text: "deleted"}, {text: i.Owner}}
 			}
 			return []cell{{text: printable(i.ID)}, number(i.Sessions), number(i.Keys), size(i.Bytes), {text: ago(i.LastChange)}, {text: i.Owner}}
 		}))
@@ -188,32 +198,6 @@ func (p program) patch() cli.Command {
 			fmt.Fprintf(p.Stderr, "weft: %s was ignored: %s\n", printable(entry.Key), entry.Problem)
 		}
 		_, err = fmt.Fprintf(p.Stdout, "room %s is at timestamp %d\n", printable(args[0]), answer.Timestamp)
-		return err
-	})
-}
-
-func (p program) delete() cli.Command {
-	var (
-		r     remote
-		erase bool
-	)
-	own := []*settings.Setting{
-		{Name: "erase", FlagOnly: true, Kind: settings.Switch(&erase), Default: "false",
-			Usage: "also remove the room's content and history from Redis and the archive, for good; it works on a deleted room too"},
-		r.onBehalfOf(),
-	}
-	return p.remote("delete", "ROOM", "delete a room and disconnect its clients", own, &r, func(ctx context.Context, args []string) error {
-		if err := rejectEmptyFlags(own); err != nil {
-			return err
-		}
-		request, done := client.Request{Method: http.MethodDelete, Path: client.Path("rooms", args[0])}, "deleted"
-		if erase {
-			request.Query, request.Retry, done = url.Values{"erase": {"true"}}, true, "erased"
-		}
-		if printed, err := p.call(ctx, &r, request, nil); err != nil || printed {
-			return err
-		}
-		_, err := fmt.Fprintf(p.Stdout, "room %s is %s\n", printable(args[0]), done)
 		return err
 	})
 }

@@ -1,11 +1,13 @@
 package commands
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -13,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // printable quotes a name if it is empty or has characters that cannot be seen, so that it can be
@@ -126,6 +129,22 @@ func (p *progress) update(format string, args ...any) {
 	}
 	p.shown = now
 	fmt.Fprint(p.w, clearLine, cli.Escape(fmt.Sprintf(format, args...), false))
+}
+
+// wait shows what the command is waiting for, and for how long, until stop is called. Nothing else may use p meanwhile.
+func (p *progress) wait(what string) (stop func()) {
+	var showing sync.WaitGroup
+	ctx, cancel := context.WithCancel(context.Background())
+	showing.Go(func() {
+		for flow.Sleep(ctx, progressInterval, nil) {
+			p.update("%s: %d s", what, time.Since(p.began)/time.Second)
+		}
+	})
+	return func() {
+		cancel()
+		showing.Wait()
+		p.clear()
+	}
 }
 
 // clear removes the line, so that something else can be written.

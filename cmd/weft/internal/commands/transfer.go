@@ -27,17 +27,20 @@ func (p program) export() cli.Command {
 	var (
 		from   place
 		dir    string
+		prefix string
 		asOf   pastState
 		asJSON bool
 	)
 	when := asOf.settings("write the documents of the named rooms as they were at this moment")
+	byPrefix := prefixFlag(&prefix, "only the rooms whose ids begin with this, and no revocations")
 	table := append(settings.Table{{Settings: append([]*settings.Setting{
 		{Name: "dir", FlagOnly: true, Kind: settings.Text(&dir, "FOLDER"), Usage: "output folder, created if missing, with one file per room in the format of `weft serve --data-dir`. Existing files of exported rooms are replaced, but those of deleted rooms move to its folder .weft.deleted"},
+		byPrefix,
 		jsonSwitch(&asJSON, "print the result for each room as JSON"),
 	}, when...)}}, from.groups()...)
 	return cli.Command{Name: "export", Args: "[ROOM…]", Usage: "write rooms, with their files and bans, to a folder; if none are named, all rooms, deletions and revocations", Table: table, Run: func(ctx context.Context, sources settings.Sources) (err error) {
 		ids, problems := table.Read(sources)
-		if err := cmp.Or(cmp.Or(problems...), rejectEmptyFlags(when), asOf.check(), from.check()); err != nil {
+		if err := cmp.Or(cmp.Or(problems...), checkPrefix(byPrefix, ids), rejectEmptyFlags(when), asOf.check(), from.check()); err != nil {
 			return err
 		}
 		if dir == "" {
@@ -62,6 +65,7 @@ func (p program) export() cli.Command {
 		}
 		t := p.newTally(asJSON, false)
 		job := t.job()
+		job.Prefix = prefix
 		err = errors.Join(job.Export(ctx, source, ids, to), to.Close())
 		if err == nil && len(ids) == 0 {
 			err = job.Leftovers(ctx, dir)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,7 +16,7 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-// Export writes the named rooms to a folder or, if none are named, all that the source has.
+// Export writes the named rooms to a folder or, if none are named, all that the source has with the job's prefix.
 //
 // It loads no room through to, which keeps a server that is started on the folder from taking the
 // files for the rooms' latest state.
@@ -76,7 +77,7 @@ func (j *Job) exportRooms(ctx context.Context, from Source, ids []string, to *ex
 			return result, list.note(err)
 		})
 	}
-	err := j.run(ctx, allIDs(ctx, Source{Exporter: list}), func(ctx context.Context, id string) (Result, error) {
+	err := j.run(ctx, allIDs(ctx, Source{Exporter: list}, j.Prefix), func(ctx context.Context, id string) (Result, error) {
 		result, err := export(ctx, from, id, to)
 		if errors.Is(err, room.ErrNoRoom) { // it was joined once, and nothing was written
 			return "", nil
@@ -89,7 +90,9 @@ func (j *Job) exportRooms(ctx context.Context, from Source, ids []string, to *ex
 	if list.missing == nil {
 		j.unlisted(ctx, from)
 	}
-	j.revocations(Exported, func() (int, error) { return exportRevocations(ctx, from, revoke.New(to)) })
+	if j.Prefix == "" {
+		j.revocations(Exported, func() (int, error) { return exportRevocations(ctx, from, revoke.New(to)) })
+	}
 	if list.missing != nil {
 		j.incomplete = true
 		j.OnError(errors.New("this export is incomplete: it has the rooms that are in Redis, and lacks any that are only in the archive, whose names are unknown"))
@@ -173,7 +176,7 @@ func (j *Job) Leftovers(ctx context.Context, dir string) error {
 		return err
 	}
 	for _, id := range folder.Rooms() {
-		if j.reported[id] != "" {
+		if j.reported[id] != "" || !strings.HasPrefix(id, j.Prefix) {
 			continue
 		}
 		if s, err := folder.Load(ctx, id); err != nil || s != nil && s.Len() > 0 {

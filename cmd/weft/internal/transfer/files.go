@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -17,7 +18,7 @@ import (
 
 // Files is the files of a place's rooms.
 type Files struct {
-	rooms func(context.Context) ([]string, error)
+	rooms func(ctx context.Context, prefix string) ([]string, error)
 	of    func(ctx context.Context, room string) (roomFiles, error)
 }
 
@@ -62,10 +63,10 @@ func erasureIn(load func(context.Context, string) (*room.Snapshot, error)) lastE
 
 func storedFiles(store *filestore.Store, erasure lastErasure) *Files {
 	return &Files{
-		rooms: func(ctx context.Context) (ids []string, failure error) {
+		rooms: func(ctx context.Context, prefix string) (ids []string, failure error) {
 			for r, err := range store.Rooms(ctx, "") {
 				failure = cmp.Or(failure, err)
-				if err == nil {
+				if err == nil && strings.HasPrefix(r.ID, prefix) {
 					ids = append(ids, r.ID)
 				}
 			}
@@ -83,7 +84,7 @@ func (f *Files) only(ids []string) *Files {
 	if f == nil || len(ids) == 0 {
 		return f
 	}
-	return &Files{func(context.Context) ([]string, error) { return slices.Clone(ids), nil }, f.of}
+	return &Files{func(context.Context, string) ([]string, error) { return slices.Clone(ids), nil }, f.of}
 }
 
 // copyFiles follows a run through the rooms, so that it finds every file that was uploaded for their documents. It leaves
@@ -92,7 +93,7 @@ func (j *Job) copyFiles(ctx context.Context, from, to *Files, o ImportOptions) e
 	if from == nil {
 		return nil
 	}
-	ids, err := from.rooms(ctx)
+	ids, err := from.rooms(ctx, j.Prefix)
 	if err != nil {
 		j.OnError(fmt.Errorf("files may be left out: %w", err))
 	}

@@ -54,7 +54,7 @@ type ImportOptions struct {
 func (j *Job) Import(ctx context.Context, from Source, to Destination, o ImportOptions) error {
 	j.unlisted(ctx, from)
 	j.revocations(Created, func() (int, error) { return importRevocations(ctx, from.Revocations, to.Revocations, o) })
-	err := j.run(ctx, allIDs(ctx, from), func(ctx context.Context, id string) (Result, error) {
+	err := j.run(ctx, allIDs(ctx, from, ""), func(ctx context.Context, id string) (Result, error) {
 		s, err := from.Export(ctx, id)
 		if err != nil {
 			return "", err

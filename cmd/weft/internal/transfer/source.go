@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/internal/filestore"
@@ -27,10 +28,10 @@ func FromPlace(at Destination) Source { return Source{at.Rooms, at.Revocations, 
 // pageSize is how many rooms are listed at a time.
 const pageSize = 1000
 
-// allIDs yields the ids of a source's rooms. It stops after an error.
-func allIDs(ctx context.Context, from Source) iter.Seq2[string, error] {
+// allIDs yields the ids of a source's rooms that begin with prefix. It stops after an error.
+func allIDs(ctx context.Context, from Source, prefix string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		o := room.ListOptions{Limit: pageSize}
+		o := room.ListOptions{Prefix: prefix, Limit: pageSize}
 		for {
 			ids, more, err := from.ExportIDs(ctx, o)
 			if err != nil {
@@ -83,7 +84,7 @@ func (f folder) ExportIDs(_ context.Context, o room.ListOptions) (ids []string, 
 	if found && o.After != "" {
 		from++
 	}
-	return f.ids[from:], false, nil
+	return slices.DeleteFunc(slices.Clone(f.ids[from:]), func(id string) bool { return !strings.HasPrefix(id, o.Prefix) }), false, nil
 }
 
 func (f folder) Export(ctx context.Context, id string) (*room.Snapshot, error) {

@@ -19,7 +19,7 @@ var ErrDiverged = errors.New("the folder and the archive each have changes that 
 // state that the source's does not continue: such a room fails with [ErrDiverged].
 func (j *Job) TakeOver(ctx context.Context, from Source, to room.Storage, revocations Revocations) error {
 	j.revocations(Created, func() (int, error) { return importRevocations(ctx, from.Revocations, revocations, ImportOptions{}) })
-	err := j.run(ctx, allIDs(ctx, from), func(ctx context.Context, id string) (Result, error) {
+	err := j.run(ctx, allIDs(ctx, from, ""), func(ctx context.Context, id string) (Result, error) {
 		file, err := from.Export(ctx, id)
 		if err != nil {
 			return "", err

@@ -30,6 +30,8 @@ const (
 
 // Job holds the callbacks for a transfer of several rooms.
 type Job struct {
+	// Prefix limits an export to the rooms whose ids begin with it. Unless it is empty, no revocations are exported.
+	Prefix string
 	// Each is called with the result for each room, one call at a time. err explains a failure.
 	Each func(id string, result Result, err error)
 	// Repaired is called before Each for an imported room whose file breaks the rules, one call at a time.

@@ -25,6 +25,7 @@ import (
 type Options struct {
 	Replace []string
 	Quick   bool
+	Prefix  string
 }
 
 // These errors mark problems that repeating the copy would not solve, so they do not leave the target unfinished.
@@ -41,15 +42,23 @@ func Copy(ctx context.Context, st, target *rooms.Store, log Log, o Options, repo
 	if err != nil {
 		return err
 	}
+	if o.Prefix != "" {
+		target.ID, source.Cluster = format.PartID(st.ID, o.Prefix), ""
+	}
+	if len(o.Prefix) > format.MaxID {
+		return fmt.Errorf("the prefix is longer than any room's id, which has at most %d bytes", format.MaxID)
+	}
 	if err := prepareTarget(ctx, target); err != nil {
 		return err
 	}
-	c := &copier{Options: o, from: st, to: target, log: log, walk: walk{report: report}}
+	c := &copier{Options: o, from: st, to: target, log: log, walk: walk{report: report, prefix: o.Prefix}}
 	c.problem(log.Err)
 	if err := c.copyRooms(ctx); err != nil {
 		return err
 	}
-	c.problem(c.trackFailure(c.copyMetadata(ctx)))
+	if o.Prefix == "" {
+		c.problem(c.trackFailure(c.copyMetadata(ctx)))
+	}
 	c.problem(c.trackFailure(c.copyNotes(ctx)))
 	c.problem(c.trackFailure(c.copyFiles(ctx)))
 	if err := st.CheckPresent(ctx); err != nil || c.failed.Load() {
@@ -76,17 +85,19 @@ func (c *copier) trackFailure(err error) error {
 }
 
 // copyRooms visits the rooms of the log, the other rooms of the source, and then the rooms that only the target has.
-func (c *copier) copyRooms(ctx context.Context) error {
-	headless, err := c.from.DataFolders(ctx)
-	if err != nil {
-		return err
+func (c *copier) copyRooms(ctx context.Context) (err error) {
+	var headless rooms.Folders
+	if c.Prefix == "" { // only its head says which room a folder belongs to
+		if headless, err = c.from.DataFolders(ctx); err != nil {
+			return err
+		}
 	}
 	copyRoom := func(id string, p *Progress) error { return c.trackFailure(c.copyRoom(ctx, id, p)) }
 	if err := c.eachRoom(ctx, c.log.keys(), copyRoom); err != nil {
 		return err
 	}
 	inSource := map[string]bool{}
-	err = c.from.EachPage(ctx, format.HeadsPrefix, func(keys []string) error {
+	err = c.from.EachPage(ctx, format.HeadsAround(c.Prefix), func(keys []string) error {
 		if _, _, err := checkTarget(ctx, c.to); err != nil {
 			return err
 		}
@@ -99,7 +110,7 @@ func (c *copier) copyRooms(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = c.to.EachPage(ctx, format.HeadsPrefix, func(keys []string) error {
+	err = c.to.EachPage(ctx, format.HeadsAround(c.Prefix), func(keys []string) error {
 		keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return inSource[key] })
 		headless.DropHeads(keys)
 		return c.eachRoom(ctx, c.log.others(keys), copyRoom)
@@ -133,7 +144,7 @@ func checkTarget(ctx context.Context, st *rooms.Store) (format.LeaseRecord, form
 	switch {
 	case err != nil:
 	case rec.ID != st.ID:
-		err = objects.Unfit("%s is another archive: copy to an empty location, on which `weft archive init` has not been run", st.Location)
+		err = objects.Unfit("%s is another archive, or a copy with another prefix: copy to an empty location, on which `weft archive init` has not been run", st.Location)
 	case rec.Holder.Kind != "":
 		err = objects.Unfit("%s is or was in use by a %s: check that --to names the backup; "+
 			"to restore a backup, copy it to an empty location and start the servers there", st.Location, rec.Holder.Kind)
@@ -165,6 +176,14 @@ func (c *copier) copyNotes(ctx context.Context) error {
 	return c.from.EachKey(ctx, format.ErasedPrefix, func(key string) error {
 		if _, _, err := c.to.ReadNote(ctx, key); err == nil {
 			return nil
+		}
+		if c.Prefix != "" {
+			switch id, _, err := c.from.ReadNote(ctx, key); {
+			case errors.Is(err, objects.ErrNotFound):
+				return nil
+			case !c.selects(id): // or the note is damaged, and may be about any room
+				return objects.IgnoreDamage(err)
+			}
 		}
 		return c.copyBytes(ctx, key, format.MaxNote, new(Progress))
 	})

@@ -15,7 +15,7 @@ import (
 	"github.com/weftsync/weft/store/archive/internal/rooms"
 )
 
-// eachFileRoom calls do in parallel for each room that has files, and stops at the first error.
+// eachFileRoom calls do in parallel for each selected room that has files, and stops at the first error.
 func (w *walk) eachFileRoom(ctx context.Context, files *filestore.Store, do func(context.Context, filestore.Room) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxConcurrentRooms)
@@ -25,7 +25,7 @@ func (w *walk) eachFileRoom(ctx context.Context, files *filestore.Store, do func
 			w.problem(err)
 		case err != nil:
 			return cmp.Or(g.Wait(), err)
-		default:
+		case w.selects(r.ID):
 			g.Go(func() error { return do(ctx, r) })
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -145,15 +146,18 @@ func (p *Progress) count(bytes int64) { p.Objects, p.Bytes = p.Objects+1, p.Byte
 // maxConcurrentRooms bounds the rooms that a walk has in memory.
 const maxConcurrentRooms = 8
 
-// walk adds up the progress and the problems of a pass through a whole archive.
+// walk adds up the progress and the problems of a pass through an archive.
 type walk struct {
 	report func(Progress) // may be nil
+	prefix string         // of the ids of the rooms to visit
 
 	mu       sync.Mutex
 	total    Progress
 	problems int
 	first    error
 }
+
+func (w *walk) selects(id string) bool { return strings.HasPrefix(id, w.prefix) }
 
 // add adds one step to the totals, and reports the totals.
 func (w *walk) add(p Progress) {
@@ -178,12 +182,12 @@ func (w *walk) problem(err error) {
 	}
 }
 
-// eachRoom calls do in parallel for the room of each head key, and reports each result.
+// eachRoom calls do in parallel for the selected room of each head key, and reports each result.
 func (w *walk) eachRoom(ctx context.Context, keys []string, do func(id string, p *Progress) error) error {
 	var g errgroup.Group
 	g.SetLimit(maxConcurrentRooms)
 	for _, key := range keys {
-		if id, ok := format.RoomOf(key); ok {
+		if id, ok := format.RoomOf(key); ok && w.selects(id) {
 			g.Go(func() error {
 				p := Progress{Room: id, Rooms: 1}
 				if p.Err = do(id, &p); ctx.Err() == nil {

@@ -76,6 +76,16 @@ func HeadPath(encoded string) string {
 	return path + encoded
 }
 
+// HeadsAround returns a key prefix of all heads whose id begins with prefix. Other heads may have it too: the last digit of an
+// encoded prefix may also hold bits of an id's next byte, and so is omitted.
+func HeadsAround(prefix string) string { return HeadPath(EncodeID(prefix)[:len(prefix)*8/5]) }
+
+// PartID returns the id of the archive that has the rooms with a prefix from another archive.
+func PartID(id, prefix string) string {
+	sum := sha256.Sum256([]byte(id + "/" + prefix))
+	return base32hex.EncodeToString(sum[:nameBytes])
+}
+
 // RoomOf is the inverse of [HeadKey]. ok is false if key is not the key of a head.
 func RoomOf(key string) (id string, ok bool) {
 	encoded := strings.TrimSuffix(strings.TrimPrefix(key, HeadsPrefix), headSuffix)

@@ -134,11 +134,9 @@ func (st *Store) IDs(ctx context.Context, o room.ListOptions) (ids []string, err
 	if len(o.Prefix) > format.MaxID {
 		return nil, nil
 	}
-	// The last digit of an encoded prefix may also hold bits of an id's next byte, so the listing omits that digit.
-	encoded := format.EncodeID(o.Prefix)
-	prefix, after := format.HeadPath(encoded[:len(o.Prefix)*8/5]), ""
+	prefix, after := format.HeadsAround(o.Prefix), ""
 	if o.Prefix != "" {
-		after = format.HeadPath(encoded)
+		after = format.HeadPath(format.EncodeID(o.Prefix))
 	}
 	if o.After != "" {
 		after = max(after, format.HeadKey(o.After[:min(len(o.After), format.MaxID)]))

@@ -1,0 +1,22 @@
+package commands
+
+import (
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+)
+
+// prefixFlag selects rooms by the beginning of their ids, such as those of one customer.
+func prefixFlag(to *string, usage string) *settings.Setting {
+	return &settings.Setting{Name: "prefix", FlagOnly: true, Kind: settings.Text(to, "TEXT"), Usage: usage}
+}
+
+// checkPrefix refuses a prefix beside named rooms. It also refuses an empty one, with which a script whose variable is unset
+// would take the rooms of all customers.
+func checkPrefix(prefix *settings.Setting, named []string) error {
+	switch {
+	case prefix.IsEmpty():
+		return prefix.Invalid("is empty, which would take all rooms")
+	case prefix.IsSet() && len(named) > 0:
+		return prefix.Invalid("cannot be set together with the name of a room")
+	}
+	return nil
+}
