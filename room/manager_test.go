@@ -187,6 +187,23 @@ func TestIdleRoomStaysUntilSaved(t *testing.T) {
 	})
 }
 
+func TestListingKeepsNoRoomInMemory(t *testing.T) {
+	managed(t, Config{Storage: &listing{new(fakeStorage), map[string]time.Time{"r": {}}}, IdleTimeout: time.Minute}, func(t *testing.T, m *Manager) {
+		s, _ := connect(t, m, "r", "c", ReadWrite)
+		receive(s, put)
+		s.Leave()
+		for range 4 {
+			if rooms, _, err := m.List(t.Context(), ListOptions{}); err != nil || len(rooms) != 1 {
+				t.Fatalf("got %+v, %v", rooms, err)
+			}
+			pass(20 * time.Second)
+		}
+		if ids := m.RoomIDs(); len(ids) != 0 {
+			t.Errorf("in memory: %v", ids)
+		}
+	})
+}
+
 // Sessions join and leave while idle rooms are evicted. No session or acknowledged edit is lost.
 func TestConnectRacesWithEviction(t *testing.T) {
 	storage := &fakeStorage{}

@@ -43,6 +43,7 @@ func Run(t *testing.T, start func(t *testing.T, app *App) []room.Host) {
 		{"sessions", testSessions},
 		{"every member of a session", testSessionMembers},
 		{"every member of a room", testRoomMembers},
+		{"deleted rooms in the list", testListDeleted},
 		{"zero and negative arguments", testZeroArguments},
 		{"sessions that nobody sees", testHidden},
 		{"moving cursors", testMovingCursors},

@@ -153,3 +153,21 @@ func testZeroArguments(x *fixture) {
 		x.same(ids, []string{x.room})
 	}
 }
+
+func testListDeleted(x *fixture) {
+	list := func(deleted bool) []room.Info {
+		rooms, _, err := x.host().List(x.ctx, room.ListOptions{Prefix: x.room, Deleted: deleted})
+		x.must(err)
+		return rooms
+	}
+	_, err := x.host().Document(x.ctx, x.room)
+	x.fails(err, room.ErrNoRoom)
+	x.same(len(list(true)), 0)
+	x.create("")
+	x.write(`[{"a/B":{"_exists":true}}]`)
+	x.must(x.host().Delete(x.ctx, x.room, 0))
+	x.same(len(list(false)), 0)
+	if got := list(true); len(got) != 1 || got[0].ID != x.room || !got[0].Deleted || got[0].Bytes != 0 {
+		x.Errorf("with deleted rooms, the list is %+v", got)
+	}
+}

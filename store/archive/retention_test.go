@@ -252,6 +252,9 @@ func TestVolumes(t *testing.T) {
 	if n := len(h.Snapshots) + len(h.Segments); n > archive.MaxListed+2 || len(h.Volumes) < 3 {
 		t.Fatalf("the head lists %d objects and %d volumes", n, len(h.Volumes))
 	}
+	stored, err := s.Archive.StoredBytes(t.Context(), []string{"r", "missing"})
+	Succeeds(t, err)
+	Equals(t, "stored bytes", int(stored), s.Bytes()-len(s.Body(format.LeaseRecordKey)))
 	s.Intercept(func(_, key string, call func() error) error {
 		for _, v := range h.Volumes {
 			if strings.HasSuffix(key, v.Name) {

@@ -69,7 +69,9 @@ func TestEveryCommandHasATaskAndExamplesThatParse(t *testing.T) {
 				args[i] = strings.Trim(args[i], "'")
 			}
 			rest, problems := c.Table.Read(settings.Sources{Args: args, InFile: c.InFile})
-			if !ok || len(problems) > 0 || len(rest) != len(strings.Fields(c.Args)) && !strings.Contains(c.Args, "…") {
+			most := len(strings.Fields(c.Args))
+			fits := len(rest) <= most && len(rest) >= most-strings.Count(c.Args, "[")
+			if !ok || len(problems) > 0 || !fits && !strings.Contains(c.Args, "…") {
 				t.Errorf("%s: arguments %q, problems %v", example, rest, problems)
 			}
 		}
