@@ -208,15 +208,32 @@ await test('flow charts with branches, shortcuts and cycles are laid out without
   }
 })
 
-await test('moving a note reads no other note', () => {
+await test('an edit reads no shape that is far away', () => {
   const board = new Board()
-  for (let n = 0; n < 50; n++) board.add({ id: `n${n}`, type: 'note', x: 300 * n, y: 0 })
+  for (const [place, x] of Object.entries({ here: 0, far: 5000 })) {
+    board.add({ id: `${place}-a`, type: 'note', x, y: 0 })
+    board.add({ id: `${place}-b`, type: 'note', x: x + 500, y: 0 })
+    board.add({ id: `${place}-frame`, type: 'frame', x, y: 600 })
+    board.add({ id: `${place}-arrow`, type: 'arrow', from: `${place}-a`, to: `${place}-b`, text: 'next' })
+  }
+  board.update('here-a', { y: 5 }) // the indexes catch up
   const { scene } = board as unknown as { scene: { get(id: string): object } }
   const get = scene.get.bind(scene)
   const read = new Set<string>()
   scene.get = (id) => (read.add(id), get(id))
-  board.update('n7', { y: 10 })
-  board.move('n7', { dx: 10 })
-  board.remove('n7')
-  assert.deepEqual([...read].filter(Boolean), ['n7'])
+  board.update('here-a', { y: 10 })
+  board.move('here-frame', { dx: 10 })
+  board.remove('here-b')
+  assert.ok(read.has('here-arrow'))
+  assert.deepEqual(
+    [...read].filter((id) => id?.startsWith('far')),
+    [],
+  )
+})
+
+await test('a shape finds a frame of any size, at any place', () => {
+  const frame = (position: number[], size: number[]) => ({ tag: 'frame', rank: 'a0', position, size })
+  const board = new Board({ 'vast/block': frame([-1e6, -1e6], [2e6, 2e6]), 'lost/block': frame([1e300, 1e300], [1e300, 1]) })
+  board.add({ id: 'n', type: 'note', x: 2e6, y: 0 })
+  assert.equal(board.update('n', { x: 0 }).frame, 'vast')
 })

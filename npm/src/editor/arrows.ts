@@ -6,13 +6,16 @@ import { type Line, lineOf, type Solid, touches } from './clutter.js'
 import { rgb } from './color.js'
 import { directPath } from './elbow.js'
 import { list, number, point, string } from './fields.js'
-import { boundsOf, corners, pointRect, onBoard, overlaps, segmentsOf, union } from './geometry.js'
+import { boundsOf, corners, pointRect, onBoard, overlaps, padded, type Rect, segmentsOf, union } from './geometry.js'
 import { labelFontSize, labelSize, type LabelSpot, labelSpot } from './label.js'
 import { endsOf, isLabel, labelOf, shapeOf } from './read.js'
 import { type Link, route, type Route } from './route.js'
 import type { Scene } from './scene.js'
 import { withAlignment } from './text.js'
 import { arrowHeads, type Components, type Point, type Reference, sides, type Update } from './types.js'
+
+/** What is further than this from an arrow's two shapes has no effect on its route. The same holds for a label and its arrow. */
+const neighborhood = 200
 
 export function solidOf(scene: Scene, id: string): Solid {
   const box = scene.box(id)
@@ -22,28 +25,28 @@ export function solidOf(scene: Scene, id: string): Solid {
 }
 
 /** Lists what arrows avoid. The bounds of a stroke are mostly empty. */
-export function solidsOf(scene: Scene): Solid[] {
-  return scene
-    .ids()
+export function solidsOf(scene: Scene, ids = scene.ids()): Solid[] {
+  return ids
     .filter((id) => !['arrow', 'frame', 'pen-stroke'].includes(scene.type(id)) && !scene.layer(id).hidden)
     .map((id) => solidOf(scene, id))
 }
 
-/** Returns the stored corners of an elbow arrow, or the three points of an arc, on the board. */
-export function pathOf(scene: Scene, id: string): Point[] {
-  const { elbowArrow, arcArrow } = scene.get(id)
-  const values = list(arcArrow ? (arcArrow.value ?? [0, 0, 0.5, 0.5, 1, 1]) : elbowArrow?.points)
-  const length = arcArrow ? 3 : Math.max(2, Math.min(24, number(elbowArrow?.pointCount)))
-  return Array.from({ length }, (_, n) => onBoard(scene.box(id), point(values.slice(2 * n, 2 * n + 2))))
-}
-
-const storedLine = (scene: Scene, id: string) => lineOf({ id, ...endsOf(scene, id) }, pathOf(scene, id))
+const storedLine = (scene: Scene, id: string) => lineOf({ id, ...endsOf(scene, id) }, scene.path(id))
 
 export const linesOf = (scene: Scene): Line[] =>
   scene
     .ids()
     .filter((id) => scene.get(id).elbowArrow)
     .map((id) => storedLine(scene, id))
+
+/** Lists the arrows that touch an area, and those that share an end with one of them, on which it depends whether that is a bundle. */
+function linesAround(scene: Scene, area: Rect): Line[] {
+  const ends = scene.near('elbowArrows', area).flatMap((id) => {
+    const path = scene.path(id)
+    return [path[0], path[path.length - 1]].map((end) => padded(pointRect(end), 1))
+  })
+  return scene.near('elbowArrows', area, ...ends).map((id) => storedLine(scene, id))
+}
 
 export function arrowsAt(scene: Scene, shapes: Set<string>): string[] {
   const endsThere = (id: string) => Object.values(endsOf(scene, id)).some((end) => shapes.has(end))
@@ -80,7 +83,7 @@ export function writeLabelSpot(scene: Scene, label: string, { x, y, width, heigh
 function stretch(scene: Scene, id: string): void {
   const { connector, arcArrow } = scene.get(id)
   const { from, to } = endsOf(scene, id)
-  const old = pathOf(scene, id)
+  const old = scene.path(id)
   const start = from === undefined ? old[0] : onBoard(scene.box(from), point(connector?.startBlockUv))
   const end = to === undefined ? old[old.length - 1] : onBoard(scene.box(to), point(connector?.endBlockUv))
   if (!arcArrow) return writePath(scene, id, directPath(start, end))
@@ -95,32 +98,34 @@ function placeLabel(scene: Scene, arrow: string): void {
   const label = labelOf(scene, arrow)
   if (label === undefined) return
   const { text = '', fontSize = 24 } = shapeOf(scene, label)
-  const frames = scene
-    .ids()
-    .filter((id) => scene.type(id) === 'frame')
-    .map((id) => corners(scene.bounds(id)))
+  const line = storedLine(scene, arrow)
+  const size = labelSize(text, fontSize)
+  const area = padded(line.bounds, Math.max(size.width, size.height) + neighborhood)
+  const frames = scene.near('frames', area).map((id) => corners(scene.bounds(id)))
   const frameEdges = frames.flatMap((outline) => segmentsOf([...outline, outline[0]]))
   const taken = [
     ...frameEdges,
-    ...solidsOf(scene)
+    ...solidsOf(scene, scene.near('blocks', area))
       .filter(({ id }) => id !== label)
       .map(({ bounds }) => bounds),
   ]
-  const others = linesOf(scene).filter(({ id }) => id !== arrow)
-  writeLabelSpot(scene, label, labelSpot(storedLine(scene, arrow), labelSize(text, fontSize), taken, others))
+  const others = linesAround(scene, area).filter(({ id }) => id !== arrow)
+  writeLabelSpot(scene, label, labelSpot(line, size, taken, others))
 }
 
 /** Raises an arrow that lies beneath a frame, which would hide it. */
 function raiseAboveFrames(scene: Scene, arrow: string): void {
-  const frames = scene.frames(undefined).filter((id) => overlaps(scene.bounds(id), scene.bounds(arrow)))
+  const frames = scene
+    .childrenNear('frames', undefined, scene.bounds(arrow))
+    .filter((id) => overlaps(scene.bounds(id), scene.bounds(arrow)))
   if (scene.byRank([arrow, ...frames]).at(-1) !== arrow) scene.raise(arrow)
 }
 
 function reroute(scene: Scene, arrows: string[], wanted: Pick<Link, 'fromSide' | 'toSide'> = {}): void {
   if (arrows.length === 0) return
   const stale = scene.subtree(arrows)
-  const solids = solidsOf(scene).filter(({ id }) => !stale.has(id))
-  const lines = linesOf(scene).filter(({ id }) => !stale.has(id))
+  const isSettled = ({ id }: { id: string }) => !stale.has(id)
+  const routed: Line[] = []
   for (const id of arrows) {
     const { from, to } = endsOf(scene, id)
     const { connector, elbowArrow } = scene.get(id)
@@ -128,9 +133,12 @@ function reroute(scene: Scene, arrows: string[], wanted: Pick<Link, 'fromSide' |
       stretch(scene, id)
     } else {
       const anchors = [point(connector?.startBlockUv), point(connector?.endBlockUv)]
-      const found = route({ ...wanted, id, from: solidOf(scene, from), to: solidOf(scene, to), anchors }, solids, lines)
+      const link = { ...wanted, id, from: solidOf(scene, from), to: solidOf(scene, to), anchors }
+      const area = padded(union([link.from.bounds, link.to.bounds]), neighborhood)
+      const solids = solidsOf(scene, scene.near('blocks', area)).filter(isSettled)
+      const found = route(link, solids, [...linesAround(scene, area).filter(isSettled), ...routed])
       writeRoute(scene, found)
-      lines.push(found)
+      routed.push(found)
     }
     raiseAboveFrames(scene, id)
   }
@@ -157,7 +165,9 @@ export function updateArrowsOf(scene: Scene, shapes: Set<string>, offset?: Point
 export function rerouteAround(scene: Scene, shape: string): void {
   if (scene.type(shape) === 'frame' || isLabel(scene, shape)) return
   const bounds = scene.bounds(shape)
-  const near = scene.elbowArrows(undefined).filter((id) => !scene.layer(id).locked && overlaps(scene.bounds(id), bounds))
+  const near = scene
+    .childrenNear('elbowArrows', undefined, bounds)
+    .filter((id) => !scene.layer(id).locked && overlaps(scene.bounds(id), bounds))
   const blocked = near.map((id) => storedLine(scene, id)).filter((line) => line.from && line.to && touches(line, bounds, -2))
   reroute(
     scene,

@@ -1,6 +1,6 @@
 // Writes shapes as a short text for a language model. What shapes have in common is written once, in a heading.
 
-import { pathOf, solidsOf } from './arrows.js'
+import { solidsOf } from './arrows.js'
 import { inRange } from './check.js'
 import type { Solid } from './clutter.js'
 import { findFrame } from './frames.js'
@@ -68,7 +68,7 @@ const nearMissDistance = 40
 function looseEnds(scene: Scene, short: Format['short']): Format['looseEnd'] {
   let solids: Solid[] | undefined
   return (arrow, end) => {
-    const [x, y] = pathOf(scene, arrow).at(end === 'from' ? 0 : -1)!
+    const [x, y] = scene.path(arrow).at(end === 'from' ? 0 : -1)!
     const tip = pointRect([x, y])
     solids ??= solidsOf(scene).filter(({ id }) => !isLabel(scene, id))
     const near = solids.filter(({ bounds }) => overlaps(bounds, tip, nearMissDistance))

@@ -103,7 +103,9 @@ export function add(scene: Scene, given: Addition, { template, place }: Surround
 function updateParentFrame(scene: Scene, id: string): void {
   if (isLabel(scene, id)) return
   reparent(scene, id, frameAround(scene, scene.bounds(id), id))
-  const frames = scene.frames(scene.parent(id)).filter((other) => overlaps(scene.bounds(other), scene.bounds(id)))
+  const frames = scene
+    .childrenNear('frames', scene.parent(id), scene.bounds(id))
+    .filter((other) => overlaps(scene.bounds(other), scene.bounds(id)))
   if (frames.some((frame) => frame !== id)) scene.raise(id)
 }
 

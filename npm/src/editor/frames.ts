@@ -18,7 +18,7 @@ export function frameAround(scene: Scene, area: Rect, except?: string): string |
   const isAround = (id: string) => id !== except && surrounds(scene.box(id), area) && isInteractive(scene, id)
   let found: string | undefined
   for (;;) {
-    const inner = scene.byRank(scene.frames(found).filter(isAround)).at(-1)
+    const inner = scene.byRank(scene.childrenNear('frames', found, area).filter(isAround)).at(-1)
     if (inner === undefined) return found
     found = inner
   }
@@ -35,7 +35,7 @@ export const isBound = (scene: Scene, id: string) => Object.values(endsOf(scene,
 /** Lets a frame take in the shapes that it surrounds. */
 export function adopt(scene: Scene, frame: string): void {
   const area = scene.bounds(frame)
-  for (const id of scene.children(scene.parent(frame))) {
+  for (const id of scene.childrenNear('blocks', scene.parent(frame), area)) {
     if (surrounds(area, scene.bounds(id)) && !isBound(scene, id) && isInteractive(scene, id)) reparent(scene, id, frame)
   }
 }
@@ -43,7 +43,9 @@ export function adopt(scene: Scene, frame: string): void {
 /** Raises what a frame would hide without holding it: arrows, and shapes that lie across its edge. */
 export function raiseCovered(scene: Scene, frame: string): void {
   const area = scene.bounds(frame)
-  const touched = scene.children(scene.parent(frame)).filter((id) => overlaps(area, scene.bounds(id)) && !contains(scene.bounds(id), area))
+  const touched = scene
+    .childrenNear('blocks', scene.parent(frame), area)
+    .filter((id) => overlaps(area, scene.bounds(id)) && !contains(scene.bounds(id), area))
   const stack = scene.byRank([...touched, frame])
   for (const id of stack.slice(0, stack.indexOf(frame))) if (scene.type(id) !== 'frame' && !scene.layer(id).locked) scene.raise(id)
 }

@@ -1,5 +1,6 @@
 import { list, number, point, string } from './fields.js'
-import { boundsOf, type Box, type Rect } from './geometry.js'
+import { boundsOf, type Box, onBoard, pointRect, type Rect, union } from './geometry.js'
+import { Grid, Index } from './indexes.js'
 import { isRank, rankAbove } from './rank.js'
 import type { Components, Patch, Point, Reference } from './types.js'
 
@@ -11,36 +12,28 @@ const typesByTag = new Map([
 
 export const compare = (a: string, b: string) => Number(a > b) - Number(a < b)
 
-/** Sets of ids by a key. Each set is in the order in which its ids were last added. */
-class Index<Key> {
-  private readonly sets = new Map<Key, Set<string>>()
+const sortedBy = (numbers: Map<string, number>, ids: Iterable<string>) => [...ids].sort((a, b) => numbers.get(a)! - numbers.get(b)!)
 
-  get(key: Key): string[] {
-    return [...(this.sets.get(key) ?? [])]
-  }
-
-  add(key: Key, id: string): void {
-    this.sets.set(key, (this.sets.get(key) ?? new Set<string>()).add(id))
-  }
-
-  delete(key: Key, id: string): void {
-    this.sets.get(key)?.delete(id)
-  }
-}
+type Kind = 'blocks' | 'frames' | 'elbowArrows'
 
 /** The entities of a board as a tree of blocks, and the patch of all that was written to them. */
 export class Scene {
   private readonly entities = new Map<string, Components>()
   /** The ids of the blocks, by their parent. The blocks without a parent are under `undefined`. */
   private readonly childrenOf = new Index<string | undefined>()
-  /** The same for the frames, and for the elbow arrows. */
-  private readonly framesOf = new Index<string | undefined>()
-  private readonly elbowsOf = new Index<string | undefined>()
+  private readonly grids: Record<Kind, Grid> = {
+    blocks: new Grid((id) => this.get(id).block && union([this.bounds(id), boundsOf(this.box(id))])),
+    frames: new Grid((id) => (this.type(id) === 'frame' ? this.bounds(id) : undefined)),
+    elbowArrows: new Grid(
+      (id) => this.get(id).block && this.get(id).elbowArrow && union([this.bounds(id), ...this.path(id).map(pointRect)]),
+    ),
+  }
   /** The ids of the blocks that have a connector, by each of its stored ends and by their parent. */
   private readonly connectorsOf = new Index<unknown>()
-  /** Numbers that ascend in the order of `ids`. */
-  private readonly serials = new Map<string, number>()
-  private nextSerial = 0
+  /** Numbers that ascend in the order of `ids`, and in that of `children`. */
+  private readonly createdAt = new Map<string, number>()
+  private readonly indexedAt = new Map<string, number>()
+  private clock = 0
   /** A cache. If a block is in it, so are its ancestors. */
   private readonly boxes = new Map<string, Box>()
   private patch: Patch = {}
@@ -116,34 +109,38 @@ export class Scene {
     return this.childrenOf.get(parent)
   }
 
-  /** Lists the children that are frames. */
-  frames(parent: string | undefined): string[] {
-    return this.framesOf.get(parent)
+  /** Lists the blocks of a kind that touch an area, and perhaps others of that kind, in the order of `ids`. */
+  near(kind: Kind, ...areas: Rect[]): string[] {
+    return sortedBy(this.createdAt, new Set(areas.flatMap((area) => this.grids[kind].near(area))))
   }
 
-  /** Lists the children that are elbow arrows. */
-  elbowArrows(parent: string | undefined): string[] {
-    return this.elbowsOf.get(parent)
+  /** Is like `near`, but only for the children of a parent, and in their order. */
+  childrenNear(kind: Kind, parent: string | undefined, area: Rect): string[] {
+    const children = this.grids[kind].near(area).filter((id) => this.parent(id) === parent)
+    return sortedBy(this.indexedAt, children)
   }
 
   /** Lists the blocks whose connector names one of some shapes, or that are a child of one, in the order of `ids`. */
   connectors(shapes: Iterable<string>): string[] {
-    const found = new Set([...shapes].flatMap((shape) => this.connectorsOf.get(shape)))
-    return [...found].sort((a, b) => this.serials.get(a)! - this.serials.get(b)!)
+    return sortedBy(this.createdAt, new Set([...shapes].flatMap((shape) => this.connectorsOf.get(shape))))
   }
 
   /** A block must leave the indexes before it changes, and enter them again afterwards. */
   private updateIndexes(id: string, action: 'add' | 'delete'): void {
-    const { connector, elbowArrow } = this.get(id)
+    const { connector } = this.get(id)
     const parent = this.parent(id)
     this.childrenOf[action](parent, id)
-    if (this.type(id) === 'frame') this.framesOf[action](parent, id)
-    if (elbowArrow) this.elbowsOf[action](parent, id)
+    this.indexedAt.set(id, this.clock++)
+    this.forgetPlace(id)
     if (connector) for (const end of [connector.startBlock, connector.endBlock, parent]) this.connectorsOf[action](end, id)
   }
 
+  private forgetPlace(id: string): void {
+    for (const grid of Object.values(this.grids)) grid.invalidate(id)
+  }
+
   private setComponent(id: string, name: string, fields: Record<string, unknown>): void {
-    if (!this.entities.has(id)) this.serials.set(id, this.nextSerial++)
+    if (!this.entities.has(id)) this.createdAt.set(id, this.clock++)
     this.entities.set(id, { ...this.get(id), [name]: fields })
   }
 
@@ -181,6 +178,14 @@ export class Scene {
     return boundsOf(box.height < box.width && this.type(id) === 'note' ? { ...box, height: box.width } : box)
   }
 
+  /** Returns the stored corners of an elbow arrow, or the three points of an arc, on the board. */
+  path(id: string): Point[] {
+    const { elbowArrow, arcArrow } = this.get(id)
+    const values = list(arcArrow ? (arcArrow.value ?? [0, 0, 0.5, 0.5, 1, 1]) : elbowArrow?.points)
+    const length = arcArrow ? 3 : Math.max(2, Math.min(24, number(elbowArrow?.pointCount)))
+    return Array.from({ length }, (_, n) => onBoard(this.box(id), point(values.slice(2 * n, 2 * n + 2))))
+  }
+
   /** Writes the fields that differ, and creates the components that are missing. */
   write(id: string, components: Components): void {
     if (this.get(id).block) this.updateIndexes(id, 'delete')
@@ -194,7 +199,10 @@ export class Scene {
       this.patch[`${id}/${name}`] = { ...this.patch[`${id}/${name}`], ...fields }
     }
     this.updateIndexes(id, 'add')
-    if (components.block) for (const moved of this.subtree([id])) this.boxes.delete(moved)
+    for (const moved of components.block ? this.subtree([id]) : []) {
+      this.boxes.delete(moved)
+      this.forgetPlace(moved)
+    }
   }
 
   /** Gives a block a parent, and puts its corner at a point of the board. */
@@ -219,7 +227,8 @@ export class Scene {
     for (const id of all) {
       for (const name of Object.keys(this.get(id))) this.patch[`${id}/${name}`] = { _exists: false }
       this.entities.delete(id)
-      this.serials.delete(id)
+      this.createdAt.delete(id)
+      this.indexedAt.delete(id)
       this.boxes.delete(id)
     }
   }
