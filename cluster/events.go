@@ -20,6 +20,8 @@ const (
 	journalInterval = time.Second
 	// eventBatchSize is how many events are read or written at a time.
 	eventBatchSize = 1000
+	// maxEvents bounds the stream even if it is never trimmed by kind.
+	maxEvents = 2 * journal.Most
 )
 
 // journalLoop flushes the node's journal to Redis until ctx ends.
@@ -42,18 +44,31 @@ func (n *Node) writeEvents(ctx context.Context, events []journal.Entry) (left []
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	some := events[:min(len(events), eventBatchSize)]
-	pipe := n.clients.Control.Pipeline()
+	key, pipe := n.current.Load().Keys.Events(), n.clients.Control.Pipeline()
 	for _, e := range some {
 		text, err := json.Marshal(e)
 		if err != nil {
 			panic(err) // only strings and numbers
 		}
-		pipe.XAdd(ctx, &redis.XAddArgs{Stream: n.current.Load().Keys.Events(), MaxLen: journal.Most, Approx: true, Values: []any{"e", text}})
+		pipe.XAdd(ctx, &redis.XAddArgs{Stream: key, MaxLen: maxEvents, Approx: true, Values: []any{"e", text}})
 	}
-	if _, err := pipe.Exec(ctx); err == nil {
-		return events[len(some):]
+	length := pipe.XLen(ctx, key)
+	if _, err := pipe.Exec(ctx); err != nil {
+		return events[max(0, len(events)-eventBatchSize):]
 	}
-	return events[max(0, len(events)-eventBatchSize):]
+	if length.Val() > journal.Most {
+		n.trimEvents(ctx, key)
+	}
+	return events[len(some):]
+}
+
+// trimEvents removes the expendable events. Nodes that trim at once choose the same ones. After a failure, the next write
+// tries again.
+func (n *Node) trimEvents(ctx context.Context, key string) {
+	entries, err := n.clients.Control.XRange(ctx, key, "-", "+").Result()
+	if err == nil && len(entries) > journal.Most {
+		n.clients.Control.XDel(ctx, key, journal.Expendable(eventsOf(entries))...)
+	}
 }
 
 // Events lists the events of all nodes after the given event id, or for the last day if after is
@@ -67,6 +82,10 @@ func (n *Node) Events(ctx context.Context, after string) ([]journal.Entry, error
 	if err != nil {
 		return nil, redishealth.ExplainAt(ctx, n.config.Redis, err)
 	}
+	return eventsOf(entries), nil
+}
+
+func eventsOf(entries []redis.XMessage) []journal.Entry {
 	events := make([]journal.Entry, 0, len(entries))
 	for _, entry := range entries {
 		text, _ := entry.Values["e"].(string)
@@ -77,5 +96,5 @@ func (n *Node) Events(ctx context.Context, after string) ([]journal.Entry, error
 		e.ID = entry.ID
 		events = append(events, e)
 	}
-	return events, nil
+	return events
 }

@@ -54,3 +54,21 @@ func has(events []journal.Entry, node string, kind journal.Kind, cause, subject 
 		return e.Node == node && e.Kind == kind && e.Cause == cause && (subject == "" || e.Subject == subject)
 	})
 }
+
+func TestRefusalsDoNotDisplaceEventsOfNodes(t *testing.T) {
+	t.Parallel()
+	a, _ := twoNodes(t)
+	events := []journal.Entry{{Kind: journal.Node, Cause: "died", Subject: "c.1", Node: "a"}}
+	events = append(events, slices.Repeat([]journal.Entry{{Kind: journal.Refused, Cause: "banned"}}, 3*journal.Most)...)
+	for len(events) > 0 {
+		events = a.writeEvents(t.Context(), events)
+	}
+	oldest, err := a.Events(t.Context(), "")
+	if err != nil || !has(oldest, "a", journal.Node, "died", "c.1") {
+		t.Errorf("the death is not among the oldest %d events: %v", len(oldest), err)
+	}
+	poll.Until(t, "the stream to be trimmed", func() bool {
+		a.writeEvents(t.Context(), []journal.Entry{{Kind: journal.Refused, Cause: "banned"}})
+		return a.clients.Control.XLen(t.Context(), a.current.Load().Keys.Events()).Val() <= journal.Most
+	})
+}

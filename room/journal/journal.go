@@ -65,6 +65,8 @@ const (
 	// the window doubles with each event, up to maxMergeWindow.
 	mergeWindow    = time.Second
 	maxMergeWindow = 10 * time.Minute
+	// maxRetryPause is how long a refusal still counts as repeating. A refused tab tries again, at one node after another.
+	maxRetryPause = 2 * time.Minute
 	// maxCauses limits the distinct causes counted at once, and maxPartitions the partitions listed
 	// in an event.
 	maxCauses     = 100
@@ -165,9 +167,10 @@ func (j *Journal) emitDueLocked(now time.Time) {
 		case now.Before(c.due):
 		case c.event.Count > 0:
 			due = append(due, c.event)
-			c.event = Entry{}
+			c.event = Entry{Kind: c.event.Kind}
 			c.window = min(2*c.window, maxMergeWindow)
 			c.due = now.Add(c.window)
+		case c.event.Kind == Refused && now.Sub(c.due) < maxRetryPause:
 		default:
 			delete(j.counts, key) // no more repeats
 		}
@@ -178,7 +181,7 @@ func (j *Journal) emitDueLocked(now time.Time) {
 	}
 }
 
-// addLocked assigns an id to e and appends it, dropping the oldest events if the journal is full.
+// addLocked assigns an id to e and appends it, dropping old events if the journal is full.
 func (j *Journal) addLocked(now time.Time, e Entry) {
 	if ms := now.UnixMilli(); ms > j.last {
 		j.last, j.serial = ms, 0
@@ -187,8 +190,38 @@ func (j *Journal) addLocked(now time.Time, e Entry) {
 	j.serial++
 	j.events = append(j.events, e)
 	if len(j.events) > Most {
-		j.events = slices.Delete(j.events, 0, Most/10)
+		dropped := Expendable(j.events)
+		j.events = slices.DeleteFunc(j.events, func(e Entry) bool {
+			_, found := slices.BinarySearch(dropped, e.ID)
+			return found
+		})
 	}
+}
+
+// Expendable returns the sorted ids of the events that leave a journal with more than [Most] events, given oldest first.
+// The events of nodes and partitions keep up to half of it, however many others follow.
+func Expendable(events []Entry) (ids []string) {
+	isOfNodes := func(e Entry) bool { return e.Kind == Node || e.Kind == Ownership }
+	ofNodes := 0
+	for _, e := range events {
+		if isOfNodes(e) {
+			ofNodes++
+		}
+	}
+	for _, e := range events {
+		if len(events)-len(ids) <= Most-Most/10 {
+			break
+		}
+		if isOfNodes(e) {
+			if ofNodes <= Most/2 {
+				continue
+			}
+			ofNodes--
+		}
+		ids = append(ids, e.ID)
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // Take removes and returns the events that are due, for a caller that stores them elsewhere. If

@@ -84,3 +84,48 @@ func TestOverflowIsCountedAsOmitted(t *testing.T) {
 		t.Errorf("%d events, and %d left out", len(list), out)
 	}
 }
+
+// A refused tab pauses between its attempts for longer than the first windows.
+func TestRetriesOfARefusedTabAreMerged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := New("a")
+		const attempts = 60
+		var list []Entry
+		for n := range attempts * 9 {
+			if n%9 == 0 {
+				j.Note(Entry{Kind: Refused, Cause: "banned"})
+			}
+			time.Sleep(time.Second)
+			list = append(list, j.Take(false)...)
+		}
+		list = append(list, j.Take(true)...)
+		sum := 0
+		for _, e := range list {
+			sum += e.Count
+		}
+		if sum != attempts || len(list) > 12 {
+			t.Errorf("%d events for %d refusals", len(list), sum)
+		}
+	})
+}
+
+func TestEventsOfNodesOutlastOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := New("a")
+		note := func(kind Kind, n int) {
+			for range n {
+				j.Note(Entry{Kind: kind, Cause: fmt.Sprint(time.Now().Unix() % 50)})
+				time.Sleep(3 * time.Second)
+			}
+		}
+		note(Node, 1)
+		note(Closed, 2*Most)
+		if list := read(t, j, ""); len(list) > Most || list[0].Kind != Node {
+			t.Errorf("%d events, the first of which is %+v", len(list), list[0])
+		}
+		note(Node, 2*Most)
+		if list := read(t, j, ""); len(list) > Most {
+			t.Errorf("%d events", len(list))
+		}
+	})
+}
