@@ -167,7 +167,9 @@ func (r *Room) Connect(o ConnectOptions) (Session, error) {
 	r.subscribers[s.Session], r.used = s, true
 	r.order = append(r.order, s)
 	r.applyLocked(&engine.Event{Kind: engine.Join, Session: s.Session, Client: o.Client, Grant: o.Grant, Now: now})
-	r.manager.stats.sessions.Add(1)
+	if !engine.IsHidden(s.Session) {
+		r.manager.stats.sessions.Add(1)
+	}
 	if r.config.OnSessionJoined != nil {
 		joined := SessionAdded{Room: r.id, Session: s.Session, Client: o.Client, Present: len(r.order)}
 		r.callbacks.Add(func() { r.config.OnSessionJoined(joined) })
@@ -283,7 +285,9 @@ func (r *Room) leaveLocked(s *subscriber, why Cause) {
 	r.order = slices.DeleteFunc(r.order, func(x *subscriber) bool { return x == s })
 	r.dropBacklog(s)
 	r.dropHeldLocked(s)
-	r.manager.stats.sessions.Add(-1)
+	if !engine.IsHidden(s.Session) {
+		r.manager.stats.sessions.Add(-1)
+	}
 	if effects, err := r.tryApply(&engine.Event{Kind: engine.Leave, Session: s.Session, Cause: why, Now: Clock(time.Now())}); err == nil {
 		for i := range effects {
 			r.applyEffect(&effects[i])

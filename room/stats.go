@@ -16,7 +16,7 @@ type stats struct {
 
 // Stats holds a manager's current gauges and its totals since it started.
 type Stats struct {
-	Rooms, Sessions int64 // current
+	Rooms, Sessions int64 // current; hidden sessions, such as streams of changes, do not count
 	// Received counts patches and reconnects. Deliveries counts messages sent, once per receiving
 	// session.
 	Received, Deliveries int64

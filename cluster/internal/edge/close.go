@@ -247,10 +247,11 @@ func (e *Edge) CloseSome(n int) {
 		p.mu.Lock()
 		for _, r := range p.rooms {
 			first := at
-			at += len(r.subscribers)
+			sockets := slices.DeleteFunc(slices.Clone(r.subscribers), func(s *subscriber) bool { return engine.IsHidden(s.Session) })
+			at += len(sockets)
 			var list []*subscriber
 			for len(chosen) > 0 && chosen[0] < at {
-				list = append(list, r.subscribers[chosen[0]-first])
+				list = append(list, sockets[chosen[0]-first])
 				chosen = chosen[1:]
 			}
 			for _, s := range list {

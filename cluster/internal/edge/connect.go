@@ -72,7 +72,7 @@ func (e *Edge) admit(roomID string, o room.ConnectOptions) (*subscriber, error) 
 	}
 	s.cursors = &r.cursors
 	r.byID[s.Session], s.rolePending = s, !e.formatHasRoles()
-	e.count.Add(1)
+	e.countSession(s, 1)
 	e.send(p, s, it)
 	return s, nil
 }

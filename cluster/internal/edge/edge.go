@@ -10,6 +10,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
 )
 
@@ -110,8 +111,15 @@ func (e *Edge) Start() {
 	e.env.Tasks.Go(func() { e.retransmitLoop(e.env.Ctx) })
 }
 
-// Sessions returns the number of sessions.
+// Sessions returns the number of sessions, without hidden ones such as streams of changes.
 func (e *Edge) Sessions() int64 { return e.count.Load() }
+
+// countSession adds a change to [Edge.Sessions], unless the session is hidden.
+func (e *Edge) countSession(s *subscriber, change int64) {
+	if !engine.IsHidden(s.Session) {
+		e.count.Add(change)
+	}
+}
 
 // Buffered returns the number of bytes in flight to the owners.
 func (e *Edge) Buffered() int64 { return e.buffered.sum() }

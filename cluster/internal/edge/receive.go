@@ -255,7 +255,7 @@ func (e *Edge) removeLocked(s *subscriber, why room.Cause) {
 	if !slices.ContainsFunc(r.subscribers, func(x *subscriber) bool { return x.joined }) {
 		p.receiver.Untrack(s.Room)
 	}
-	e.count.Add(-1)
+	e.countSession(s, -1)
 	if e.env.Ctx.Err() == nil {
 		it := replog.Item{Kind: replog.ItemLeave, Room: s.Room, Session: s.Session, Client: s.client}
 		if why != room.CauseClosed {
