@@ -36,7 +36,7 @@ func (n *Node) host() driver.Host {
 	return driver.Host{
 		Ask: n.request, Limits: n.config.Limits.Limits, Storage: n.config.archive, Salvager: salvager{n}, Rules: n.config.Rules, Journal: n.config.Journal,
 		Files: n.files(), Archive: n.archiveNow, Load: &n.stats.load, Memory: &n.stats.memory, EvictIdle: n.stats.memory.NoteShortage,
-		Requests: &n.requests, Peers: peers{n},
+		Requests: &n.requests, Peers: peers{n}, Findings: n.findings,
 	}
 }
 

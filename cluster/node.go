@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -182,31 +181,6 @@ func (n *Node) Ready() bool {
 // returns nil if the lease has been renewed since.
 func (n *Node) RedisTrouble() error {
 	return n.current.Load().Outages.Last()
-}
-
-// Troubles lists problems that need attention but do not keep the node from serving, one sentence
-// each.
-func (n *Node) Troubles() []string {
-	i := n.current.Load()
-	stalled, all := i.stalled()
-	if all {
-		stalled = nil // see Stalled
-	}
-	var refusing []string
-	if n.clients.RecentlyRejected() {
-		refusing = []string{"Redis " + redishealth.AtMaxClients}
-	}
-	for _, master := range i.Load.SlowMasters() {
-		effect := "cursors move less often"
-		if i.Load.RefusesRoomsOf(master) {
-			effect = "new pages are refused from its rooms"
-		}
-		refusing = append(refusing, "the Redis master at "+master+" answers slowly, so "+effect+": check its CPU, disk and network")
-	}
-	if i.archiver.Warmed() {
-		refusing = append(refusing, "unused rooms stay in Redis, because of `weft archive warm`; `weft archive warm --undo` lets them leave again")
-	}
-	return slices.Concat(refusing, i.archiver.Troubles(), i.Headroom.Full(), i.Headroom.Evicting(), stalled, i.ownership.Troubles(), i.damageTroubles(), i.audit.Troubles())
 }
 
 // Stalled explains why the node should get no new clients even though it is [Node.Ready]: no client

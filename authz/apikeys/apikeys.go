@@ -102,6 +102,14 @@ func (k *key) May(scope, room string) bool {
 	}))
 }
 
+// RoomPatterns returns the key's rooms as the file has them, or nil if it is valid for every room.
+func (k *key) RoomPatterns() []string {
+	if k.all {
+		return nil
+	}
+	return append([]string{}, k.rooms...)
+}
+
 // RoomPrefixes implements [roomhttp.Narrow].
 func (k *key) RoomPrefixes() (list []string) {
 	if k.all {

@@ -48,6 +48,9 @@ type check struct {
 // roomsCheck is the name of a check that takes the place of the line "rooms: ok".
 const roomsCheck = "rooms"
 
+// clusterCheck is the name of the check that lists a cluster's troubles.
+const clusterCheck = "cluster"
+
 // Set begins a phase.
 func (h *Health) Set(p Phase) { h.phase.Store(int32(p)) }
 

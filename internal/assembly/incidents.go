@@ -19,6 +19,8 @@ const (
 	incidentTimeout = time.Second
 	// maxIncidents limits how many nodes are named.
 	maxIncidents = 10
+	// unknownIncidents begins the line that says that the events cannot be read.
+	unknownIncidents = "nodes: it is not known whether any has died or hung: "
 )
 
 // eventSource lists the events of all nodes of a cluster, some at a time.
@@ -38,7 +40,7 @@ func recentIncidents(source eventSource) []string {
 	for {
 		some, err := source.Events(ctx, after)
 		if err != nil {
-			return []string{"nodes: it is not known whether any has died or hung: " + shorttext.OneLine(err)}
+			return []string{unknownIncidents + shorttext.OneLine(err)}
 		}
 		if len(some) == 0 {
 			return incidentLines(events, since)

@@ -17,6 +17,7 @@
 //	appstorage.go        the failures of an application's storage, and rooms that it leaves behind
 //	filebackend.go       files beside an application's storage
 //	health.go, memory.go health checks and metrics, and the memory limit
+//	findings.go          the checks' results for the API, in terms of what users notice
 package assembly
 
 import (
@@ -133,7 +134,7 @@ func (n *Node) Sender() *webhook.Sender {
 func (n *Node) API() roomhttp.Config {
 	c := roomhttp.Config{
 		Host: n.Host(), Node: n.Name(), Limits: n.Rooms.Limits, Budget: n.Budget, Logger: n.Logger, Registerer: n.Metrics,
-		Revocations: n.Revocations(), Version: n.Version, Files: n.files.Load(),
+		Revocations: n.Revocations(), Version: n.Version, Files: n.files.Load(), Health: n.findings,
 	}
 	if hooks := n.hooks.Load(); hooks != nil {
 		c.Webhooks = hooks.desk()

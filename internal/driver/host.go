@@ -53,6 +53,8 @@ type Host struct {
 	Requests *Requests
 	// Peers is nil unless the host is a cluster's node.
 	Peers Peers
+	// Findings lists the problems of a cluster, as this node sees them. It is nil for a single node.
+	Findings func(ctx context.Context) []Finding
 	// Unfit says why the host's config lets it open no room, or is nil.
 	Unfit error
 }

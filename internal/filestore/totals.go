@@ -7,6 +7,8 @@ import (
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
+
+	"github.com/weftsync/weft/internal/shorttext"
 )
 
 // A room's total is the sum of its reservations, whose keys sort by time. A node caches the sum of the older ones, and
@@ -57,7 +59,7 @@ func (r Room) checkTotal(ctx context.Context, l Limits, name string, size int64)
 	case err != nil:
 		return err
 	case sum.bytes > l.Room:
-		return fmt.Errorf("%w: its files are limited to %s in all", ErrRoomFull, formatBytes(l.Room))
+		return fmt.Errorf("%w: its files are limited to %s in all", ErrRoomFull, shorttext.Bytes(l.Room))
 	case sum.files > MaxFiles:
 		return fmt.Errorf("%w: it is limited to %d files", ErrRoomFull, MaxFiles)
 	}

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/shorttext"
 )
 
 // maxUploadDuration bounds an upload, so that [Room.RemoveUnused] can tell when one was abandoned.
@@ -35,21 +36,9 @@ type Limits struct {
 
 func (l Limits) checkFile(size int64) error {
 	if limit := cmp.Or(l.File, MaxSize); size > limit {
-		return fmt.Errorf("%w: the limit is %s", ErrTooLarge, formatBytes(limit))
+		return fmt.Errorf("%w: the limit is %s", ErrTooLarge, shorttext.Bytes(limit))
 	}
 	return nil
-}
-
-// formatBytes formats a size in human-readable units. A library for that would become a dependency of every program
-// that imports room.
-func formatBytes(bytes int64) string {
-	switch n := float64(bytes); {
-	case n >= 1<<30:
-		return fmt.Sprintf("%.4g GiB", n/(1<<30))
-	case n >= 1<<20:
-		return fmt.Sprintf("%.4g MiB", n/(1<<20))
-	}
-	return fmt.Sprintf("%d bytes", bytes)
 }
 
 // Upload is a file on its way into a room.

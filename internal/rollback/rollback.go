@@ -13,8 +13,8 @@ const Heading = "went back in time"
 // shownFor is also how long the chart's alert WeftArchiveWentBack fires.
 const shownFor = 24 * time.Hour
 
-// Warning says what has happened and, after ": ", the steps to take, with "; " between them. The admin
-// page relies on that form. It returns "" if found is zero or at least a day ago.
+// Warning says what has happened and, after ": ", the steps to take, with "; " between them. The API's
+// finding relies on that form. It returns "" if found is zero or at least a day ago.
 func Warning(found time.Time) string {
 	if time.Since(found) >= shownFor {
 		return ""

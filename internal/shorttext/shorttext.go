@@ -1,4 +1,4 @@
-// Package shorttext writes errors and durations briefly, for logs, health checks and terminals, and reads such durations.
+// Package shorttext writes errors, durations and sizes briefly, for logs, health checks and terminals, and reads such durations.
 package shorttext
 
 import (
@@ -37,4 +37,17 @@ func Duration(d time.Duration) string {
 		s = strings.TrimSuffix(s, "0m")
 	}
 	return s
+}
+
+// Bytes writes a size with its unit and at most four digits, or exactly if it is below 1 KiB.
+func Bytes(bytes int64) string {
+	switch n := float64(bytes); {
+	case n >= 1<<30:
+		return fmt.Sprintf("%.4g GiB", n/(1<<30))
+	case n >= 1<<20:
+		return fmt.Sprintf("%.4g MiB", n/(1<<20))
+	case n >= 1<<10:
+		return fmt.Sprintf("%.4g KiB", n/(1<<10))
+	}
+	return fmt.Sprintf("%d bytes", bytes)
 }

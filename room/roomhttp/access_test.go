@@ -106,6 +106,7 @@ var rights = map[string]struct {
 	"deleteEntity": {RoomsEdit, aboutRoom},
 
 	"getSchema": {anyScope, false},
+	"getHealth": {anyScope, false}, // the causes need the scope nodes
 	"getMe":     {anyScope, false},
 	"getRules":  {anyScope, false}, // the counts need the scope nodes
 }
@@ -122,7 +123,9 @@ func (bearer) Authenticate(r *http.Request) (Caller, error) {
 }
 
 func TestEveryOperationChecksAccess(t *testing.T) {
-	x := start(t, func(c *Config) { c.Access, c.Revocations = bearer{}, revoke.New(nil) })
+	x := start(t, func(c *Config) {
+		c.Access, c.Revocations, c.Health = bearer{}, revoke.New(nil), func(context.Context) []Finding { return nil }
+	})
 	var spec struct {
 		Paths map[string]map[string]struct {
 			OperationID, Description string

@@ -9,6 +9,7 @@ package roomhttp
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -49,6 +50,8 @@ type Config struct {
 	Webhooks *webhook.Desk
 	// Files has the files of the host's rooms. If nil, their routes answer 501.
 	Files *files.Service
+	// Health lists the present problems. If nil, its route answers 501.
+	Health func(context.Context) []Finding
 	// Limits are the limits of the host's rooms.
 	Limits room.Limits
 	// Budget is the process's memory budget. While it is full, no room is created or copied.
@@ -211,5 +214,6 @@ func (a *api) operations() []operation {
 	return slices.Concat(a.roomOperations(), a.usageOperations(), a.exportOperations(), a.documentOperations(), a.entityOperations(), a.schemaOperations(),
 		a.changeOperations(), a.historyOperations(), a.versionOperations(), a.fileOperations(), a.ruleOperations(),
 		a.sessionOperations(), a.banOperations(), a.subjectOperations(), a.presenceOperations(), a.sayOperations(), a.nodeOperations(), a.eventOperations(), a.traceOperations(),
-		a.revocationOperations(), a.webhookOperations(), a.partitionOperations(), a.archiveOperations(), a.meOperations())
+		a.revocationOperations(), a.webhookOperations(), a.partitionOperations(), a.archiveOperations(), a.meOperations(),
+		a.healthOperations())
 }

@@ -2,6 +2,7 @@ package roomhttp
 
 import (
 	"net/http"
+	"slices"
 )
 
 func (a *api) meOperations() []operation {
@@ -19,15 +20,34 @@ const anyScope = ""
 // Me is the caller.
 type Me struct {
 	ID     string   `json:"id" doc:"The id of the API key."`
-	Scopes []string `json:"scopes" nullable:"false" doc:"The key's scopes. The key may be limited to some rooms."`
+	Scopes []string `json:"scopes" nullable:"false" doc:"The key's scopes."`
+	Rooms  []string `json:"rooms,omitzero" required:"false" nullable:"false" doc:"The patterns of the rooms to which the key is limited. Absent if it is valid for every room."`
 }
 
 func (a *api) getMe(x *exchange) error {
-	me := Me{ID: x.caller.ID(), Scopes: []string{}}
+	me := Me{ID: x.caller.ID(), Scopes: []string{}, Rooms: roomsOf(x.caller)}
 	for _, scope := range Scopes {
 		if x.caller.May(scope, "") {
 			me.Scopes = append(me.Scopes, scope)
 		}
 	}
 	return x.send(http.StatusOK, me)
+}
+
+// roomsOf returns the patterns of the rooms to which a caller is limited, or nil if it names no limit.
+func roomsOf(caller Caller) []string {
+	switch c := caller.(type) {
+	case interface{ RoomPatterns() []string }:
+		return c.RoomPatterns()
+	case Narrow:
+		if slices.Contains(c.RoomPrefixes(), "") {
+			return nil
+		}
+		patterns := []string{}
+		for _, prefix := range c.RoomPrefixes() {
+			patterns = append(patterns, prefix+"*")
+		}
+		return patterns
+	}
+	return nil
 }

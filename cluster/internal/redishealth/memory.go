@@ -8,6 +8,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room/journal"
 )
 
@@ -166,5 +167,5 @@ func (s *Server) advice() string {
 	if s.max <= 0 {
 		return advice
 	}
-	return fmt.Sprintf("it uses %d MiB of %d: ", s.used>>20, s.max>>20) + advice
+	return fmt.Sprintf("it uses %s of %s: ", shorttext.Bytes(s.used), shorttext.Bytes(s.max)) + advice
 }

@@ -1,0 +1,137 @@
+package assembly
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/rollback"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/roomhttp"
+)
+
+// findingsTimeout bounds the questions to Redis, so that the API answers while Redis does not.
+const findingsTimeout = 2 * time.Second
+
+// findings returns what /readyz?verbose knows, and the state of the other nodes, in terms of what users notice.
+func (n *Node) findings(ctx context.Context) (list []roomhttp.Finding) {
+	ctx, cancel := context.WithTimeout(ctx, findingsTimeout)
+	defer cancel()
+	var ofRooms []driver.Finding
+	if host, _ := driver.HostOf(n.Host()); host.Findings != nil {
+		ofRooms = host.Findings(ctx)
+	} else {
+		ofRooms = n.localFindings()
+	}
+	for _, f := range slices.Concat(ofRooms, n.Health.findings(), n.nodeFindings(ctx)) {
+		severity := roomhttp.Warning
+		if f.Effect.Critical {
+			severity = roomhttp.Critical
+		}
+		list = append(list, roomhttp.Finding{Severity: severity, Effect: f.Effect.Text, Cause: f.Cause, Advice: f.Advice})
+	}
+	return list
+}
+
+// localFindings returns the reasons why a single node's rooms are not ready, except for its state.
+func (n *Node) localFindings() []driver.Finding {
+	if lines := n.fence.lines(); lines != nil {
+		return []driver.Finding{{Effect: driver.RoomsClosed, Cause: lines[0], Advice: []string{"send people to the node that has the archive"}}}
+	}
+	rooms, ok := n.Host().(*room.Manager)
+	if !ok || n.archived() || isAppStorage(n.Storage) { // those storages have a check
+		return nil
+	}
+	return unsavedFindings(unsavedLines(rooms.Stats().Unsaved))
+}
+
+func unsavedFindings(lines []string) []driver.Finding {
+	if len(lines) == 0 {
+		return nil
+	}
+	return []driver.Finding{{Effect: driver.SomeNotSaved, Cause: strings.Join(lines, "\n"), Advice: []string{"check that the storage is available and has space"}}}
+}
+
+// nodeFindings names the nodes that are out of service.
+func (n *Node) nodeFindings(ctx context.Context) (list []driver.Finding) {
+	var nodes []room.NodeInfo
+	switch host := n.Host().(type) {
+	case *room.Manager:
+		nodes = []room.NodeInfo{{Name: n.Name(), State: host.State()}}
+	case interface {
+		Nodes(context.Context) ([]room.NodeInfo, error)
+	}:
+		nodes, _ = host.Nodes(ctx) // it reads only the gossip
+	}
+	effect := driver.FewerNodes
+	if !slices.ContainsFunc(nodes, func(node room.NodeInfo) bool { return node.State == room.NodeActive }) {
+		effect = driver.PeopleRefused
+	}
+	for _, node := range nodes {
+		if node.State != room.NodeActive {
+			list = append(list, driver.Finding{
+				Effect: effect, Cause: fmt.Sprintf("the node %q is %s", node.Name, node.State),
+				Advice: []string{"unless it is shutting down, run weft uncordon to return it to service"},
+			})
+		}
+	}
+	return list
+}
+
+// findings explains the lines of the checks.
+func (h *Health) findings() (list []driver.Finding) {
+	if Phase(h.phase.Load()) == ShuttingDown {
+		list = append(list, driver.Finding{Effect: driver.Interrupted, Cause: "this node is shutting down"})
+	}
+	for _, line := range h.missingKeys() {
+		list = append(list, driver.FindingOf(driver.PeopleRefused, line))
+	}
+	h.mu.Lock()
+	checks := slices.Clone(h.checks)
+	h.mu.Unlock()
+	for _, c := range checks {
+		switch c.name {
+		case clusterCheck: // the cluster has its own findings
+		case roomsCheck:
+			list = append(list, unsavedFindings(c.notes())...)
+		default:
+			for _, line := range c.notes() {
+				if !strings.HasSuffix(line, ": ok") && !strings.HasPrefix(line, unknownIncidents) { // the latter follows from an outage of Redis
+					list = append(list, explain(line))
+				}
+			}
+		}
+	}
+	return list
+}
+
+// explain turns a check's line into a finding, by the topic that the line begins with.
+func explain(line string) driver.Finding {
+	topic, text, _ := strings.Cut(line, ": ")
+	with := func(effect driver.Effect, cause, advice string) driver.Finding {
+		return driver.Finding{Effect: effect, Cause: cause, Advice: []string{advice}}
+	}
+	switch {
+	case topic == "pages":
+		return driver.FindingOf(driver.PeopleRefused, text)
+	case topic == "nodes" && strings.HasPrefix(text, `"`):
+		return driver.FindingOf(driver.Interrupted, "the node "+text)
+	case topic == "nodes":
+		return driver.FindingOf(driver.Interrupted, text)
+	case topic == "authorizer":
+		return with(driver.PeopleRefused, "the authorizer is "+text, "check the authorizer's server and the network")
+	case topic == "wal" && strings.HasPrefix(text, "slow"):
+		return with(driver.Slow, "the write-ahead log is "+text, "check the load on its disk or database")
+	case topic == "wal":
+		return with(driver.WorkAtRisk, "the write-ahead log is "+text, "check that its disk or database is available and has space")
+	case topic == "archive" && strings.HasPrefix(text, rollback.Heading):
+		cause, steps, _ := strings.Cut(text, ": ")
+		return driver.Finding{Effect: driver.WorkLost, Cause: "the archive " + cause, Advice: strings.Split(steps, "; ")}
+	case topic == "archive":
+		return with(driver.ArchiveBehind, "the archive is "+text, "check its credentials, its space and the network; weft doctor tests them")
+	}
+	return driver.FindingOf(driver.Unnoticed, line)
+}
