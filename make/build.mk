@@ -42,7 +42,7 @@ $(OUT)/version: ALWAYS
 .PHONY: ALWAYS
 
 .PHONY: playground
-playground: $(PLAYGROUND)/dist/index.html ## build the playground and the admin page's timeline (Node, npm)
+playground: $(PLAYGROUND)/dist/index.html ## build the playground (Node, npm)
 
 $(PLAYGROUND)/dist/index.html: $(WEB_FILES)
 	$(INSTALL) --check node npm

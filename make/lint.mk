@@ -13,10 +13,11 @@ vulncheck: ## run govulncheck on every Go module (needs network access)
 	for module in $(GO_MODULES); do (cd $$module && $(abspath bin/govulncheck) ./...); done
 
 .PHONY: pictures
-pictures: test-deps build ## retake the manual's screenshots of the admin page (needs redis-server)
+pictures: test-deps build ## retake the manual's screenshots of the admin page and the playground (needs redis-server)
 	$(INTEGRATION_TEST) -run $(call tests,integration,AdminPage\b) .
 	cp integration/screenshots/admin-killed.png $(ADMIN_PAGE)/picture.png
 	cp integration/screenshots/admin-390-dark.png $(ADMIN_PAGE)/phone.png
+	cp integration/screenshots/playground-three.png $(PLAYGROUND)/picture.png
 
 .PHONY: chart-docs
 chart-docs: ## generate the chart's README from its template and values.yaml

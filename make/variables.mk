@@ -30,8 +30,8 @@ NPM_PACKAGES := $(addsuffix /node_modules/.package-lock.json,$(NODE_TESTS) $(JUD
 NPM_LIBRARY := $(NPM_SOURCE)/dist/index.js
 INSTALL    := $(CURDIR)/integration/install.sh
 GO_MODULES  = $(dir $(shell git ls-files go.mod '*/go.mod' 2>/dev/null))
-GO_FILES    = $(wildcard $(shell git ls-files -co --exclude-standard '*.go' '*.lua' '*/reference.md' go.mod go.sum 2>/dev/null))
-WEB_FILES   = $(shell git ls-files '$(PLAYGROUND)' '$(ADMIN_PAGE)/src' '$(NPM_SOURCE)/src/browser' 2>/dev/null | grep -v /dist/)
+GO_FILES    = $(wildcard $(shell git ls-files -co --exclude-standard '*.go' '*.lua' '*/reference.md' '$(ADMIN_PAGE)' go.mod go.sum 2>/dev/null))
+WEB_FILES   = $(shell git ls-files '$(PLAYGROUND)' '$(NPM_SOURCE)/src/browser' 2>/dev/null | grep -v /dist/)
 
 # The checkout's version (v1.2.3), commit and commit time. Builds report them, and builds of the same commit
 # are byte-identical.

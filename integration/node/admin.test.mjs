@@ -1,83 +1,17 @@
 // Tests the admin page in a real browser, with one node and with three, one of which is killed. Run `go
-// test -run TestAdminPage` in the parent folder: it starts the three nodes and lists them in WEFT_NODES.
+// test -run TestAdminPage` in the parent folder: it starts the three nodes and describes them in WEFT_SETUP.
 // Screenshots go to ../screenshots.
 
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { fileURLToPath } from 'node:url'
-import { chromium } from 'playwright-core'
-import { WebSocket } from 'ws'
-import { Server, token } from './lib/server.mjs'
-
-const screenshots = fileURLToPath(new URL('../screenshots/', import.meta.url))
-mkdirSync(screenshots, { recursive: true })
-
-const hostile = '<img src=x onerror="window.owned=1">'
-
-async function launch(t) {
-  const browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ['--no-sandbox', '--disable-gpu', '--no-first-run', '--disable-background-networking'] })
-  t.after(() => browser.close())
-  return browser
-}
-
-async function open(browser, url, { width = 1200, height = 900, colorScheme = 'light' } = {}) {
-  const context = await browser.newContext({ viewport: { width, height }, colorScheme })
-  const page = await context.newPage()
-  page.setDefaultTimeout(20_000)
-  page.errors = []
-  page.on('pageerror', (err) => page.errors.push(err.message))
-  page.on('console', (message) => /Content Security Policy|Trusted/.test(message.text()) && page.errors.push(message.text()))
-  await page.goto(url)
-  return page
-}
-
-/** A client in a room that can change its document. */
-async function enter(t, node, room, client) {
-  const query = new URLSearchParams({ roomId: room, clientId: client, token: token(room) })
-  const socket = new WebSocket(`ws://${node}/?${query}`)
-  t.after(() => socket.terminate())
-  socket.on('error', () => {}) // its node may be killed
-  await once(socket, 'open')
-  let edits = 0
-  socket.edit = (key, fields) => socket.send(JSON.stringify({ type: 'patch', messageId: `${client}-${++edits}`, documentPatches: [{ [key]: { _exists: true, ...fields } }] }))
-  return socket
-}
-
-/** Takes screenshots at both widths and in both color schemes, for manual review. */
-async function pictures(browser, url, name, ready) {
-  for (const width of [1200, 390]) {
-    for (const colorScheme of ['light', 'dark']) {
-      const page = await open(browser, url, { width, colorScheme })
-      await page.locator(ready).first().waitFor()
-      const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)
-      assert.ok(overflow <= 0, `${name} is ${overflow} px too wide at ${width}`)
-      await page.screenshot({ path: join(screenshots, `${name}-${width}-${colorScheme}.png`), fullPage: true })
-      assert.deepEqual(page.errors, [])
-      await page.context().close()
-    }
-  }
-}
-
-const heading = (page, name) => page.getByRole('heading', { name, exact: true })
-
-/** Opens a page with the key already entered. */
-async function openWith(browser, key, url) {
-  const page = await open(browser, url)
-  await type(page, key)
-  await heading(page, 'All is well').waitFor()
-  return page
-}
-
-async function type(page, key) {
-  await page.getByLabel('Key', { exact: true }).fill(key)
-  await page.getByRole('button', { name: 'Continue' }).click()
-}
+import { call, enter, heading, hostile, isSynced, launch, nodes, open, openWith, pictures, screenshots, type, visit } from './lib/admin.mjs'
+import { Server, until } from './lib/server.mjs'
 
 test('the panel of the rules', { timeout: 120_000 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'weft-admin-test-'))
@@ -139,7 +73,7 @@ test('the page of one node', { timeout: 180_000 }, async (t) => {
     for (const prefix of ['/ops/weft/', '/ops/weft']) {
       const page = await openWith(browser, 'key-of-all', `http://127.0.0.1:${proxy.address().port}${prefix}`)
       await page.getByRole('link', { name: hostile }).click()
-      await page.locator('#people tr', { hasText: 'ada' }).waitFor()
+      await page.locator('#people-list > li', { hasText: 'ada' }).waitFor()
       assert.deepEqual([page.errors, strays], [[], []])
       await page.context().close()
     }
@@ -149,14 +83,14 @@ test('the page of one node', { timeout: 180_000 }, async (t) => {
     const page = await openWith(browser, 'key-of-all', url)
     await page.getByRole('link', { name: hostile }).click()
     await heading(page, hostile).waitFor()
-    const row = page.locator('#people tr', { hasText: 'ada' })
+    const row = page.locator('#people-list > li', { hasText: 'ada' })
     await row.getByText('read-write').waitFor()
     await row.getByRole('button', { name: 'Make read-only' }).click()
-    await row.getByText('read-only').waitFor()
+    await row.getByText('read-only', { exact: true }).waitFor()
     await row.getByRole('button', { name: 'Allow writing' }).click()
     await row.getByText('read-write').waitFor()
 
-    await page.getByText('live').waitFor()
+    await page.getByText('live', { exact: true }).waitFor()
     ada.edit(`${hostile}/Text`, { text: hostile })
     const change = page.locator('#changes li', { hasText: 'ada' }).first()
     await change.locator('summary').click()
@@ -166,15 +100,15 @@ test('the page of one node', { timeout: 180_000 }, async (t) => {
     const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Download' }).click()])
     assert.match(file.suggestedFilename(), /^[\w.-]+\.json$/)
 
-    await row.getByRole('button', { name: 'Kick…' }).click()
-    await page.getByLabel('May reconnect').selectOption('in 10 minutes')
-    await page.getByLabel('Reason shown to the client').fill('No spam here')
+    await row.getByRole('button', { name: 'Moderate…' }).click()
+    await page.getByText('This covers only this tab').waitFor()
+    await page.getByLabel('Reason shown to the person').fill('No spam here')
     const closed = once(ada, 'close')
-    await page.getByRole('button', { name: 'Kick', exact: true }).click()
+    await page.getByRole('button', { name: 'Apply' }).click()
     const [code, reason] = await closed
     assert.deepEqual([code, String(reason)], [1008, 'No spam here'])
     await row.waitFor({ state: 'detached' })
-    const ban = page.locator('#banned tr', { hasText: 'ada' })
+    const ban = page.locator('#measure-list li', { hasText: 'ada' })
     await ban.getByText('No spam here').waitFor()
     await page.screenshot({ path: join(screenshots, 'admin-room.png'), fullPage: true })
     await ban.getByRole('button', { name: 'Lift ban' }).click()
@@ -188,12 +122,12 @@ test('the page of one node', { timeout: 180_000 }, async (t) => {
 
   await t.test('keeps names from reordering their neighbours, and shows a numeric subject whole', async () => {
     const page = await openWith(browser, 'key-of-all', url)
-    const person = (id, name) => `{"id":"${id}","clientId":"${name}","permissions":"readonly","metadata":{"name":"${name}","sub":9007199254740993}}`
-    await page.route('**/sessions?*', (route) => route.fulfill({ contentType: 'application/json', body: `{"items":[${person(1, 'a\u2069\u202eb')},${person(2, 'שרה')}]}` }))
+    const person = (id, name) => ({ id, clientId: name, subject: `900719925474099${id}`, permissions: 'readonly', metadata: { name } })
+    await page.route('**/sessions?*', (route) => route.fulfill({ json: { items: [person('3', 'a\u2069\u202eb'), person('5', 'שרה')] } }))
     await page.getByRole('link', { name: hostile }).click()
-    await page.locator('#people tr', { hasText: 'a\\u2069\\u202eb a\\u2069\\u202eb, 9007199254740993' }).waitFor()
-    const lefts = await page.locator('#people tr:last-child bdi').evaluateAll((all) => all.map((one) => one.getBoundingClientRect().left))
-    assert.ok(lefts.length === 3 && lefts[0] < lefts[1] && lefts[1] < lefts[2], `the names are at ${lefts}`)
+    await page.locator('#people-list > li', { hasText: 'a\\u2069\\u202eb 9007199254740993' }).waitFor()
+    const lefts = await page.locator('#people-list > li:last-child .who bdi').evaluateAll((all) => all.map((one) => one.getBoundingClientRect().left))
+    assert.ok(lefts.length === 2 && lefts[0] < lefts[1], `the names are at ${lefts}`)
     assert.deepEqual(page.errors, [])
   })
 
@@ -225,30 +159,31 @@ test('the page of one node', { timeout: 180_000 }, async (t) => {
     await type(page, 'key-of-all')
     await page.locator('#events li', { hasText: `Partitions: node died, ${hostile}, 2 partitions, took 300 ms on n1` }).first().waitFor()
     await page.locator('#numbers div', { hasText: 'Edit to ack, p99' }).getByText('25 ms').waitFor()
-    await page.locator('#numbers div', { hasText: 'Oldest unsaved edit' }).getByText('3 s').waitFor()
+    await page.locator('#numbers div', { hasText: 'Checkpoint lag' }).getByText('3 s').waitFor()
     assert.deepEqual(page.errors, [])
   })
 
   await t.test('says that the archive went back in time, and what to do', async () => {
-    const warning = 'went back in time (found at 2026-05-01T09:30:00Z): pages resend the edits that they have; repeat the erasures; see docs/storage.md'
-    const readyz = { '**/readyz?verbose': { contentType: 'text/plain', body: `ok\narchive: ${warning}\n` } }
-    const api = { '**/readyz?verbose': { status: 404, json: {} }, '**/v1/archive': { json: { warning: `the archive ${warning}` } } }
-    for (const answers of [readyz, api]) {
-      const page = await openWith(browser, 'key-of-all', url)
-      for (const [path, answer] of Object.entries(answers)) await page.route(path, (route) => route.fulfill(answer))
-      await heading(page, 'One thing to look at').waitFor()
-      assert.equal(await page.locator('#wrong strong').textContent(), 'The archive went back in time (found at 2026-05-01T09:30:00Z)')
-      assert.deepEqual(await page.locator('#wrong li li').allTextContents(), ['pages resend the edits that they have.', 'repeat the erasures.', 'see docs/storage.md.'])
-      assert.deepEqual(page.errors, [])
-      await page.context().close()
-    }
+    const page = await openWith(browser, 'key-of-all', url)
+    const finding = { severity: 'critical', effect: 'Saved work may be missing', cause: 'the archive went back in time', advice: ['repeat the erasures', hostile] }
+    await page.route('**/v1/health', (route) => route.fulfill({ json: { status: 'critical', findings: [finding] } }))
+    await heading(page, finding.effect).waitFor()
+    assert.equal(await page.locator('#findings .critical .cause').textContent(), 'The archive went back in time')
+    assert.deepEqual(await page.locator('#findings li li').allTextContents(), ['Repeat the erasures', hostile])
+    assert.deepEqual(page.errors, [])
+  })
+
+  await t.test('says that all is well only if it is told so', async () => {
+    const page = await openWith(browser, 'key-of-all', url)
+    await page.route('**/v1/health', (route) => route.fulfill({ status: 404, json: { detail: 'there is nothing at this address' } }))
+    await heading(page, 'The health is not known').waitFor()
   })
 
   await t.test('shows who may only read no more than that', async () => {
     const page = await openWith(browser, 'key-to-read', url)
     await page.getByRole('link', { name: hostile }).click()
     await page.getByText('2 people').waitFor()
-    await page.getByText('live').waitFor()
+    await page.getByText('live', { exact: true }).waitFor()
     assert.deepEqual(await page.locator('button:visible').allTextContents(), ['Change key', 'Show', 'Download'])
     await page.goto(url)
     await page.getByRole('link', { name: hostile }).waitFor()
@@ -257,8 +192,37 @@ test('the page of one node', { timeout: 180_000 }, async (t) => {
   })
 })
 
+test('three people on three nodes see each other in the playground', { timeout: 120_000 }, async (t) => {
+  const browser = await launch(t)
+  const ada = await visit(browser, 'picture', 'Ada', { width: 1180, height: 720, deviceScaleFactor: 1.5 })
+  const others = [await visit(browser, 'picture', 'Grace', { node: nodes[1], width: 1180, height: 720 }), await visit(browser, 'picture', 'Kay', { node: nodes[2], width: 1180, height: 720 })]
+  const notes = ['any node', 'one room', 'no lost edits'].map((text, n) => [`note-${n}/Note`, { _exists: true, x: -345 + 255 * n, y: -215, w: 180, h: 170, colour: [3, 5, 2][n], z: n, text }])
+  await call('PATCH', 'rooms/picture/document', { documentPatches: [Object.fromEntries(notes)] })
+  const draw = async (page, colour, points) => {
+    await page.getByTestId(`colour-${colour}`).click()
+    for (const [n, point] of points.entries()) {
+      await page.mouse.move(...point)
+      if (n === 0) await page.mouse.down()
+    }
+    await page.mouse.up()
+    await isSynced(page)
+  }
+  const steps = (count, at) => Array.from({ length: count }, (_, n) => at(n))
+  for (let row = 0; row < 3; row++) await draw(others[0], 2, steps(31, (n) => [300 + 19.5 * n, 440 + 42 * row + 16 * Math.sin(n / 1.6 + row * Math.PI)]))
+  for (let column = 0; column < 6; column++) await draw(others[1], 4, steps(9, (n) => [350 + 97 * column + 6 * Math.sin(n * 0.8), 400 + 21 * n]))
+  await ada.waitForFunction(() => window.weft.strokes() === 9 && window.weft.blocks() === 3)
+  await others[0].mouse.move(930, 400)
+  await others[1].mouse.move(200, 520)
+  for (const [name, x] of [['Grace', 930], ['Kay', 200]]) {
+    const cursor = ada.getByTestId('cursor').filter({ hasText: name })
+    await until(`the cursor of ${name} to arrive`, async () => Math.abs((await cursor.boundingBox())?.x - x) < 10)
+  }
+  await ada.screenshot({ path: join(screenshots, 'playground-three.png') })
+  assert.deepEqual(ada.errors, [])
+  await call('DELETE', 'rooms/picture')
+})
+
 test('the page of three nodes, of which one is killed', { timeout: 120_000 }, async (t) => {
-  const nodes = JSON.parse(process.env.WEFT_NODES) // {name, clients, admin, pid}
   const browser = await launch(t)
   const rooms = { 'team-7/roadmap': 9, 'retro, spring': 5, 'floor plan': 4, 'interview 31': 2, sketches: 3 }
   const people = []
@@ -285,10 +249,10 @@ test('the page of three nodes, of which one is killed', { timeout: 120_000 }, as
   await page.locator('#node-list tr', { hasText: `${victim.name} gone for` }).waitFor()
   await page.locator('#moves li', { hasText: `${victim.name} is gone: ` }).waitFor()
   await page.locator('#ring', { hasText: '271of 271 partitions owned' }).waitFor()
-  await heading(page, 'One thing to look at').waitFor()
+  await heading(page, 'Some people may have been interrupted').waitFor()
   await page.locator('#events li', { hasText: `Node: died, ${victim.name}` }).first().waitFor() // from the other nodes' event history
-  await page.locator('#wrong', { hasText: `${victim.name} is gone. It died` }).waitFor()
-  assert.equal(await page.locator('#wrong li').count(), 1)
+  await page.locator('#findings', { hasText: `The node "${victim.name}" died` }).waitFor()
+  assert.equal(await page.locator('#findings > li').count(), 1)
   assert.equal(await page.locator(`#ring path.n${nodes.length - 1}`).count(), 0, 'it owns nothing any more')
   await page.screenshot({ path: join(screenshots, 'admin-killed.png') })
   assert.deepEqual(page.errors, [])

@@ -1,49 +1,70 @@
-// Package adminpage serves the on-call page, a live view of nodes, rooms and people. The page is
-// index.html, which gets all its data from the HTTP API at the same address. A room's timeline, its moderation and the
-// panel of the rules are in src. `make build` bundles them into dist with the playground's tools; without that,
-// the page says that the timeline is missing. [Handler] is the only entry point.
+// Package adminpage serves the on-call page, a live view of nodes, rooms and people. The page gets all its data from the
+// HTTP API at the same address. [Handler] is the only entry point.
+//
+// The page needs no build, so every binary has all of it. It is sent as one document, which works below any path prefix and
+// never mixes the files of two releases.
+//
+//	index.html     the frame, with the health and the question for the key
+//	markup, style  a template for each view and dialog, and the style sheets
+//	src            JavaScript modules with types in comments: start with main.js and view.js
+//	bundle.go      joins those modules into one script
+//
+// `npm run lint` in ../playground checks the modules and their types.
 package adminpage
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
+	"io/fs"
 	"net/http"
-	"slices"
+	"strings"
+	"sync"
 	"time"
 )
 
-//go:embed index.html
-var index []byte
+//go:embed index.html markup style src/*.js src/*/*.js
+var sources embed.FS
 
-//go:embed dist
-var dist embed.FS
+// document is the page with its content security policy.
+type document struct{ html, policy string }
 
-var page = withTimeline()
+var page = sync.OnceValue(func() document {
+	style, script := join("style/*.css"), bundle("src/main.js")
+	parts := strings.NewReplacer(
+		"<!-- style -->", "<style>"+style+"</style>",
+		"<!-- markup -->", join("markup/*.html"),
+		"<!-- script -->", "<script>"+script+"</script>",
+	)
+	// The page may run only its own script, so displayed data cannot inject code, and may contact only its own server.
+	policy := "default-src 'none'; script-src " + hashOf(script) + "; style-src " + hashOf(style) + "; img-src data:; connect-src 'self'; " +
+		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
+	return document{parts.Replace(read("index.html")), policy}
+})
 
-// withTimeline returns index.html with the timeline's script after its own, if that was built.
-func withTimeline() []byte {
-	script, err := dist.ReadFile("dist/timeline.js")
+// read returns a source with the line ends that a browser hashes, whichever the checkout has.
+func read(name string) string {
+	text, err := sources.ReadFile(name)
 	if err != nil {
-		return index
+		panic(err) // the sources are embedded, so every test of the page would fail
 	}
-	return bytes.Replace(index, []byte("</body>"), slices.Concat([]byte("<script>"), script, []byte("</script>\n</body>")), 1)
+	return strings.ReplaceAll(string(text), "\r\n", "\n")
 }
 
-// policy allows the page to run only its own scripts, so displayed data cannot inject code, and to
-// contact only its own server.
-var policy = "default-src 'none'; script-src" + hashesOf("script") + "; style-src" + hashesOf("style") + "; img-src data:; connect-src 'self'; " +
-	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
-
-// hashesOf returns the CSP hash sources of the page's elements with this name, each after a space.
-func hashesOf(element string) (sources string) {
-	for _, rest := range bytes.Split(page, []byte("<"+element+">"))[1:] {
-		text, _, _ := bytes.Cut(rest, []byte("</"+element+">"))
-		sum := sha256.Sum256(text)
-		sources += " 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
+// join returns the sources that match a pattern, in the order of their names.
+func join(pattern string) string {
+	names, _ := fs.Glob(sources, pattern) // the patterns are constants
+	var all strings.Builder
+	for _, name := range names {
+		all.WriteString(read(name))
 	}
-	return sources
+	return all.String()
+}
+
+// hashOf returns the CSP hash source of an element's text.
+func hashOf(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
 
 // Handler serves the page, whatever the path. It holds no secret, so it needs no key: the page asks for one if the API does.
@@ -55,11 +76,11 @@ func Handler() http.Handler {
 			return
 		}
 		header := w.Header()
-		header.Set("Content-Security-Policy", policy)
+		header.Set("Content-Security-Policy", page().policy)
 		header.Set("Content-Type", "text/html; charset=utf-8")
 		header.Set("X-Content-Type-Options", "nosniff")
 		header.Set("Referrer-Policy", "no-referrer")
 		header.Set("Cache-Control", "no-cache")
-		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(page))
+		http.ServeContent(w, r, "", time.Time{}, strings.NewReader(page().html))
 	})
 }

@@ -1,6 +1,8 @@
 package adminpage
 
 import (
+	"fmt"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -16,22 +18,18 @@ func get(method string) *http.Response {
 
 func TestPolicyAllowsOnlyOwnScripts(t *testing.T) {
 	policy := get(http.MethodGet).Header.Get("Content-Security-Policy")
-	want := map[string]int{"script": 1, "style": 1}
-	if _, err := dist.ReadFile("dist/timeline.js"); err == nil {
-		want["script"]++
-	}
-	if !strings.HasPrefix(policy, "default-src 'none';") || strings.Contains(policy, "unsafe") || strings.Count(policy, "'sha256-") != want["script"]+want["style"] {
+	if !strings.HasPrefix(policy, "default-src 'none';") || strings.Contains(policy, "unsafe") || strings.Count(policy, "'sha256-") != 2 {
 		t.Errorf("the policy is %s", policy)
 	}
-	for element, allowed := range want {
-		if n := strings.Count(string(page), "<"+element); n != allowed {
-			t.Errorf("found %d <%s tags, but the policy allows %d", n, element, allowed)
+	for _, tag := range []string{"<script", "</script", "<style", "</style"} {
+		if n := strings.Count(page().html, tag); n != 1 {
+			t.Errorf("found %s %d times, but the policy allows one", tag, n)
 		}
 	}
 	// Patterns that could make the page run or load untrusted content. Do not rely on the browser
 	// to block them.
-	for _, no := range []string{`\b(inner|outer)HTML\b`, `insertAdjacentHTML`, `document\.write`, `\beval\(`, `\sstyle="`, `\son[a-z]+="`, `(src|href)="(https?:)?//`, `@import`} {
-		if found := regexp.MustCompile(no).Find(page); found != nil {
+	for _, no := range []string{`\b(inner|outer)HTML\b`, `insertAdjacentHTML`, `document\.write`, `\beval\(`, `\sstyle="`, `\son[a-z]+="`, `(src|href)="(https?:)?//`, `@import\s*(url|["'])`} {
+		if found := regexp.MustCompile(no).FindString(page().html); found != "" {
 			t.Errorf("the page has %s", found)
 		}
 	}
@@ -43,5 +41,21 @@ func TestPageIsReadOnly(t *testing.T) {
 	}
 	if r := get(http.MethodHead); r.StatusCode != http.StatusOK {
 		t.Errorf("HEAD: %s", r.Status)
+	}
+}
+
+func TestBundleHasEveryModule(t *testing.T) {
+	script := bundle("src/main.js")
+	if line := regexp.MustCompile(`(?m)^(import|export)\b.*`).FindString(script); line != "" {
+		t.Errorf("bundle.go does not know the form of %q", line)
+	}
+	for _, pattern := range []string{"src/*.js", "src/*/*.js"} {
+		names, _ := fs.Glob(sources, pattern)
+		for _, name := range names {
+			defined := strings.Index(script, fmt.Sprintf("\nmodules[%q] =", name))
+			if defined < 0 || strings.Contains(script[:defined], fmt.Sprintf("= modules[%q]", name)) {
+				t.Errorf("%s is unused, or part of a cycle of imports", name)
+			}
+		}
 	}
 }

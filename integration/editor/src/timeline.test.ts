@@ -85,12 +85,12 @@ await test('history in the pages', async (t) => {
     await shows(a, 500)
 
     const desk = await open(`${admin}/#room=board`)
-    const loss = desk.locator('#losses li', { hasText: 'Zoë deleted 3 shapes' })
+    const loss = desk.locator('#losses li', { hasText: /Zoë \(.+\) deleted 3 shapes/ })
     await loss.waitFor()
     await desk.locator('#items li', { hasText: await b.getByTestId('my-name').inputValue() }).first().waitFor()
     await pictures(desk, 'timeline')
     await loss.getByRole('button', { name: 'Bring it back…' }).press('Enter')
-    await desk.getByLabel('Revert what Zoë did then').first().check()
+    await desk.getByLabel(/Revert what Zoë \(.+\) did then/).first().check()
     await desk.getByText('Dry run: 3 shapes created').waitFor()
     await pictures(desk, 'timeline-dry-run')
     assert.equal((await stored('board')).keys, 1, 'after the dry run')
@@ -218,7 +218,7 @@ await test('history in the pages', async (t) => {
     await api('DELETE', 'gone')
     const desk = await open(admin)
     await desk.getByRole('searchbox').fill('gone')
-    await desk.getByRole('link', { name: 'deleted room named gone' }).click()
+    await desk.getByRole('link', { name: 'Open the room “gone”' }).click()
     await desk.locator('#losses li', { hasText: 'deleted the room' }).getByRole('button').click()
     await desk.getByText('Dry run: 1 shape created').waitFor()
     await desk.getByRole('button', { name: 'Restore', exact: true }).click()
@@ -254,7 +254,7 @@ await test('history in the pages', async (t) => {
   })
 
   await t.test('a key that only reads is offered nothing that writes', async () => {
-    const desk = await open(`${admin}/#room=gone`, (page) => page.route('**/v1/me', (route) => route.fulfill({ json: { scopes: ['rooms:read'] } })))
+    const desk = await open(`${admin}/#room=gone`, (page) => page.route('**/v1/me', (route) => route.fulfill({ json: { id: 'reader', scopes: ['rooms:read'] } })))
     await desk.getByRole('button', { name: 'Last hour' }).click()
     await desk.getByRole('button', { name: 'What changed' }).click()
     await desk.getByText('1 component created or replaced').waitFor()
@@ -276,7 +276,7 @@ await test('history in the pages', async (t) => {
     await desk.locator('#unmoderated').waitFor()
     assert.deepEqual(await sessions(), ['readwrite'])
     await desk.getByRole('button', { name: 'Moderate…' }).click()
-    await desk.getByLabel('Permissions').selectOption('read-only')
+    await desk.getByLabel('Action').selectOption('grant')
     await desk.getByRole('button', { name: 'Apply' }).click()
     await desk.locator('#measure-list').getByText('read-only').waitFor()
     await pupil.reload()
@@ -284,11 +284,12 @@ await test('history in the pages', async (t) => {
     await eventually(async () => assert.deepEqual(await sessions(), ['readonly']))
     await pictures(desk, 'moderation')
 
-    await desk.getByRole('button', { name: 'Moderate…' }).click()
-    const subject = desk.locator('#moderate-subject')
-    await subject.fill(`${await subject.inputValue()} `)
+    const [{ subject }] = (await api<{ items: { subject: string }[] }>('GET', 'lesson/sessions')).items
+    await desk.getByRole('button', { name: 'Add…' }).click()
+    await desk.getByLabel('Subject').fill(`${subject} `)
     await desk.getByLabel('Action').selectOption('ban')
     await desk.getByRole('button', { name: 'Apply' }).click()
+    await desk.mouse.move(0, 0) // the list holds still under the pointer
     await desk.locator('#nobody').waitFor()
     for (const name of ['Lift grant', 'Lift ban']) await desk.getByRole('button', { name }).click()
     await eventually(async () => assert.deepEqual(await sessions(), ['readwrite']))

@@ -1,4 +1,4 @@
-// Just enough of the Redis protocol to back up and restore a cluster's data.
+// Just enough of the Redis protocol to send a command, and to back up and restore a cluster's data.
 
 import { once } from 'node:events'
 import { connect } from 'node:net'
@@ -6,7 +6,7 @@ import { connect } from 'node:net'
 /** Runs one command and resolves to its reply: numbers, null, arrays, and Buffers for strings.
  *  @param {string} url redis://host:port
  *  @param {(string | number | Buffer)[]} words */
-async function command(url, ...words) {
+export async function command(url, ...words) {
   const { hostname, port } = new URL(url)
   const socket = connect(Number(port), hostname)
   try {

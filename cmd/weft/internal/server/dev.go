@@ -12,19 +12,27 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/sameorigin"
+	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room"
 )
 
-// devAuthorizer admits everyone. It trusts the subject of a JWT, so that the history shows an application's users. Any
-// other token names nobody, since it may be a secret.
+// devAuthorizer admits everyone. It trusts the subject and the name in a JWT, so that the history and the admin page show
+// an application's users. Any other token names nobody, since it may be a secret.
 type devAuthorizer struct{ authz.Insecure }
+
+// maxDevName limits a name from a token, in bytes.
+const maxDevName = 200
 
 // Authorize implements [authz.Authorizer].
 func (d devAuthorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant, error) {
 	grant, err := d.Insecure.Authorize(ctx, info)
 	claims := jwt.MapClaims{}
 	if _, _, notJWT := jwt.NewParser(jwt.WithJSONNumber()).ParseUnverified(info.Token, claims); err == nil && notJWT == nil && claims["sub"] != nil {
-		grant.Metadata, err = json.Marshal(map[string]any{"sub": claims["sub"]})
+		metadata := map[string]any{"sub": claims["sub"]}
+		if name, ok := claims["name"].(string); ok {
+			metadata["name"] = shorttext.Truncate(name, maxDevName)
+		}
+		grant.Metadata, err = json.Marshal(metadata)
 	}
 	return grant, err
 }

@@ -34,8 +34,10 @@ export function randomPersonName(): string {
  * two words and six characters, about 40 bits.
  */
 export function randomRoomName(): string {
-  const letters = 'abcdefghjkmnpqrstuvwxyz23456789'
-  let tail = ''
-  for (let i = 0; i < 6; i++) tail += letters[randomBelow(letters.length)]
-  return `${pick(moods).toLowerCase()}-${pick(places)}-${tail}`
+  return `${pick(moods).toLowerCase()}-${pick(places)}-${randomLetters(6)}`
+}
+
+/** Letters and digits that are not mistaken for each other. */
+export function randomLetters(count: number): string {
+  return Array.from({ length: count }, () => pick([...'abcdefghjkmnpqrstuvwxyz23456789'])).join('')
 }

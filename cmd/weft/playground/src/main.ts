@@ -6,7 +6,7 @@ import './tools.css'
 import './replay.css'
 import { Camera } from './camera'
 import { Keys } from './keys'
-import { loadMe } from './me'
+import { loadMe, loadSubject } from './me'
 import { Notes } from './notes'
 import { Painter } from './paint'
 import { People } from './people'
@@ -36,7 +36,7 @@ async function start(): Promise<void> {
   const place = findPlace()
   const me = loadMe()
   const canvas = document.querySelector<HTMLCanvasElement>('#paper')!
-  const session = await Session.open(place, me.name)
+  const session = await Session.open(place, me.name, loadSubject(me.name))
   const scene = new Scene()
   scene.follow(session)
   const camera = new Camera()
@@ -50,6 +50,11 @@ async function start(): Promise<void> {
   const ui = new UI(place, session, scene, camera, painter, tools, keys)
   const replay = new Replay(place, session, scene, painter, tools, selection)
   camera.onMove = () => painter.refresh()
+  session.onRestricted = () => {
+    notes.stopEditing()
+    selection.select(null)
+    tools.choose(session.restricted ? 'move' : 'pen')
+  }
   session.frame()
 
   const turn = (now: number): void => {

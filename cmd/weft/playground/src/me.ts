@@ -1,5 +1,5 @@
 // Who is drawing here: a name and a colour, kept in this browser.
-import { randomBelow, randomPersonName } from './ids'
+import { randomBelow, randomLetters, randomPersonName } from './ids'
 import { colours } from './palette'
 
 export interface Me {
@@ -12,6 +12,7 @@ export interface Me {
 export const longestName = 24
 
 const key = 'weft.me'
+const subjectKey = 'weft.subject'
 
 /** The person remembered by this browser, or a new one with a friendly name. */
 export function loadMe(): Me {
@@ -37,5 +38,20 @@ export function saveMe(me: Me): void {
     localStorage.setItem(key, JSON.stringify(me))
   } catch {
     // Private windows may refuse; the name then lasts as long as the page.
+  }
+}
+
+/**
+ * The subject by which the server knows this browser. It begins with the person's first `name`, so that the history is easy
+ * to read, and never changes, so that a ban or a grant outlasts a new name.
+ */
+export function loadSubject(name: string): string {
+  const fresh = `${name} ${randomLetters(4)}`
+  try {
+    const subject = localStorage.getItem(subjectKey) || fresh
+    localStorage.setItem(subjectKey, subject)
+    return subject
+  } catch {
+    return fresh // storage is blocked, so it lasts as long as the page
   }
 }

@@ -62,6 +62,6 @@ export class Past {
   }
 
   private ask(route: string): Promise<Response> {
-    return fetch(`/replay/v1/rooms/${this.room}/${route}`, { cache: 'no-store', signal: AbortSignal.timeout(30_000) })
+    return fetch(`/replay/v1/rooms/${encodeURIComponent(this.room)}/${route}`, { cache: 'no-store', signal: AbortSignal.timeout(30_000) })
   }
 }

@@ -3,7 +3,6 @@ import { randomRoomName } from './ids'
 import { isReader, noToken } from './token'
 
 export interface Place {
-  /** The room's id: 1–64 letters, digits, `-` or `_`. */
   room: string
   /** The WebSocket address, without query. */
   server: string
@@ -14,15 +13,19 @@ export interface Place {
   link: string
 }
 
+/** The server's limit for a room's id. */
+const maxRoomBytes = 512
+
 /**
- * Reads `?room=`, `?token=` and `?server=` from the page's address. A missing
- * or unusable room becomes a new one, which is then put into the address.
- * Throws if `?server=` is not a WebSocket address.
+ * Reads `?room=`, `?token=` and `?server=` from the page's address. Without a room,
+ * it makes up a new one, and puts that into the address.
+ * Throws if the room's id is too long, or `?server=` is not a WebSocket address.
  */
 export function findPlace(): Place {
   const page = new URL(location.href)
   let room = page.searchParams.get('room') ?? ''
-  if (!/^[A-Za-z0-9_-]{1,64}$/.test(room)) {
+  if (new TextEncoder().encode(room).length > maxRoomBytes) throw new Error(`the id in ?room= has more than ${maxRoomBytes} bytes`)
+  if (!room) {
     room = randomRoomName()
     page.searchParams.set('room', room)
     history.replaceState(null, '', page)

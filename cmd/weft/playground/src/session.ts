@@ -23,6 +23,10 @@ export class Session {
   replaying = false
   /** Called when an edit could not be made. */
   onTrouble: (message: string) => void = () => {}
+  /** True while the server lets this page only read although its token does not say so, as after a moderator's grant. */
+  restricted = false
+  /** Called when `restricted` has changed. */
+  onRestricted: () => void = () => {}
   private readonly store = new CanvasStore({ history: { commitCheckpointAfterFrames: neverByItself } })
   private room!: Room
   private shown?: State
@@ -34,20 +38,21 @@ export class Session {
   /** False while the person chose to work offline. */
   private wanted = true
 
-  private constructor(private readonly place: Place, private name: string) {}
+  /** `subject` is empty if the address has brought a token. */
+  private constructor(private readonly place: Place, private name: string, readonly subject: string) {}
 
   /** Opens the room. Its content arrives in a frame, so subscribe before the first frame. */
-  static async open(place: Place, name: string): Promise<Session> {
-    const session = new Session(place, name)
+  static async open(place: Place, name: string, subject: string): Promise<Session> {
     const named = place.token === noToken
+    const session = new Session(place, name, named ? subject : '')
     await session.store.initialize({ components, singletons: [] })
     session.room = connect(session.store, {
       url: withNewestBuild(place.server),
       room: place.room,
       clientId: session.clientId,
-      getToken: () => (named ? tokenFor(session.name) : place.token),
+      getToken: () => (named ? tokenFor(subject, session.name) : place.token),
       user: named ? 'playground' : undefined,
-      anySubject: named, // a new name is not a new user
+      anySubject: named, // the work in this browser is its own, whatever the subject
     })
     session.room.on('refused', ({ rule }) => session.onTrouble(`The server has refused that edit (rule “${rule}”).`))
     return session
@@ -75,10 +80,10 @@ export class Session {
 
   /** True if the document is read-only; edits are then ignored. */
   get reader(): boolean {
-    return this.place.reader || this.replaying || this.deleted
+    return this.place.reader || this.restricted || this.replaying || this.deleted
   }
 
-  /** Makes `name` the author of further edits, unless the address has brought a token. */
+  /** Tells the server the person's new `name`, unless the address has brought a token. */
   rename(name: string): void {
     this.name = name
     void this.room.refreshToken()
@@ -116,6 +121,16 @@ export class Session {
     }
     this.world.execute(make, this.syncStore).catch((error: unknown) => console.error('frame failed:', error))
     this.world.sync()
+    this.followRights()
+  }
+
+  /** Only a connected page learns its rights, so they stay as they are while it is offline. */
+  private followRights(): void {
+    const { status, canWrite } = this.link
+    const restricted = !canWrite && !this.place.reader
+    if ((status !== 'saved' && status !== 'saving') || restricted === this.restricted) return
+    this.restricted = restricted
+    this.onRestricted()
   }
 
   /** Begins a gesture: what is edited until `end` is one undo step. */

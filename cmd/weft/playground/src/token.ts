@@ -12,10 +12,10 @@ export const readerToken = 'reader'
 /** What the address has when it brings no token. The page then makes its own with `tokenFor`. */
 export const noToken = 'dev'
 
-/** An unsigned JWT with a person's name as its subject. `weft serve --dev` believes it, so the history shows that name. */
-export function tokenFor(name: string): string {
+/** An unsigned JWT for a person. `weft serve --dev` believes it, so the history and the admin page show who they are. */
+export function tokenFor(subject: string, name: string): string {
   const encoded = (part: object) => btoa(String.fromCharCode(...new TextEncoder().encode(JSON.stringify(part))))
-  return `${encoded({ alg: 'none' })}.${encoded({ sub: name })}.`.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')
+  return `${encoded({ alg: 'none' })}.${encoded({ sub: subject, name })}.`.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')
 }
 
 /** True if `token` is read-only. */

@@ -19,7 +19,11 @@ const said: Record<'synced' | 'saving' | 'stalled' | 'connecting' | 'offline', [
   offline: ['Offline', 'Your edits are kept here and shared later.'],
 }
 
+/** How long a room may take to arrive before the page says so, in milliseconds. */
+const loadingNoticeAfter = 3000
+
 export class UI {
+  private readonly openedAt = performance.now()
   private canUndo: boolean | null = null
   private canRedo: boolean | null = null
   private zoom = 0
@@ -55,7 +59,7 @@ export class UI {
       this.zoom = this.camera.zoom
       element('#zoom-fit').textContent = `${Math.round(this.zoom * 100)}%`
     }
-    const empty = this.scene.strokes.length === 0 && this.scene.notes.length === 0
+    const empty = this.session.link.loaded && this.scene.strokes.length === 0 && this.scene.notes.length === 0
     if (empty !== this.empty) element('#hint').classList.toggle('gone', !(this.empty = empty))
     if (this.painter.lost !== this.lost) element('#back').hidden = !(this.lost = this.painter.lost)
     this.showLink()
@@ -102,7 +106,9 @@ export class UI {
     const { room, link } = this.place
     element('#room').textContent = plain(room)
     document.title = `${isolated(room)} · Weft`
-    document.body.classList.toggle('reading', this.session.reader)
+    element('#reading').hidden = !this.place.reader
+    element('#my-subject').hidden = !this.session.subject
+    element('#my-subject').textContent = `The history knows you as ${isolated(this.session.subject)}.`
     element<HTMLAnchorElement>('#reading').href = link
     const asReader = new URL(link)
     asReader.searchParams.set('token', readerToken)
@@ -126,15 +132,16 @@ export class UI {
   }
 
   private showLink(): void {
-    const { link, refusal, deleted } = this.session
+    const { link, refusal, deleted, restricted } = this.session
     const status = link.status === 'saved' ? 'synced' : link.status === 'closed' ? 'offline' : link.status
     const shown = link.stalled ? 'stalled' : status
     const [label, title] = said[shown]
     const then = shown !== 'offline' ? '' : this.session.wantsConnection ? ' Trying to reach the server.' : ' Click to connect again.'
     const where = link.persistent ? 'What you draw stays in this browser.' : 'What you draw is only in this tab, so keep it open.'
-    const trouble = link.stalled ? title : refusal && isolated(refusal)
-    const message = deleted ? 'This room was deleted. If it is restored, the drawing comes back here.' : trouble && `${trouble} ${where}`
-    const now = title + then + message
+    const reads = this.place.reader || restricted
+    const trouble = refusal ? isolated(refusal) : [link.stalled ? title : '', this.loadingNotice()].join(' ').trim()
+    const message = deleted ? 'This room was deleted. If it is restored, the drawing comes back here.' : trouble && (reads ? trouble : `${trouble} ${where}`)
+    const now = JSON.stringify([title, then, message, restricted])
     if (now === this.link) return
     this.link = now
     const badge = element('#badge')
@@ -142,9 +149,19 @@ export class UI {
     badge.title = title + then
     element('#badge-label').textContent = label
     document.body.classList.toggle('deleted', deleted)
+    document.body.classList.toggle('reading', reads)
+    element('#restricted').hidden = !restricted
     const notice = element('#notice')
     notice.hidden = !message
     notice.textContent = message
+  }
+
+  /** An empty paper must not pass for an empty room. */
+  private loadingNotice(): string {
+    const { loaded, progress } = this.session.link
+    if (loaded || performance.now() - this.openedAt < loadingNoticeAfter) return ''
+    if (progress !== undefined) return `The drawing is on its way: ${Math.round(100 * progress)} %.`
+    return 'The server has not sent this room yet, so its drawing may be missing here.'
   }
 
   private showTool(): void {
