@@ -27,7 +27,7 @@ func TestImportsNoNetworkPackages(t *testing.T) {
 		case dep == "github.com/weftsync/weft/internal/pieces", dep == "github.com/weftsync/weft/internal/jsonequal",
 			dep == "github.com/weftsync/weft/internal/usertext", dep == "github.com/weftsync/weft/internal/jsonid",
 			dep == "github.com/weftsync/weft/internal/near", dep == "github.com/weftsync/weft/internal/rolename",
-			dep == "github.com/weftsync/weft/internal/rules": // they only compute
+			dep == "github.com/weftsync/weft/internal/rules", dep == "github.com/weftsync/weft/internal/shorttext": // they only compute
 		case strings.HasPrefix(dep, "github.com/weftsync/weft/internal/engine"), dep == "github.com/weftsync/weft/internal/driver",
 			dep == "github.com/weftsync/weft/internal/flow", dep == "github.com/weftsync/weft/internal/writebehind":
 		case slices.Contains([]string{"wal", "envelope", "filestore", "logfile", "osfile", "overload", "setting", "varint"}, strings.TrimPrefix(dep, "github.com/weftsync/weft/internal/")):
