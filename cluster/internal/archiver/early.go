@@ -26,6 +26,8 @@ const (
 	maxOldest = 10_000
 	// earlyCoolInterval is the shortest time between two rounds.
 	earlyCoolInterval = 200 * time.Millisecond
+	// failurePause is the time between two rooms while cooling keeps failing.
+	failurePause = 50 * time.Millisecond
 )
 
 // roomUser says who has used a room since it came into Redis.
@@ -165,20 +167,22 @@ func firstByLastUse(rooms []idleRoom) []idleRoom {
 }
 
 // coolEach cools the rooms in order for which wanted is true when their turn comes. It returns the others, and how many rooms
-// have left Redis. It gives up on all rooms after a few failures.
+// have left Redis. After a few failures it slows down, but goes on: rooms that always fail become the oldest.
 func (a *Archiver) coolEach(ctx context.Context, rooms []idleRoom, wanted func(idleRoom) bool) (rest []idleRoom, cooled int64) {
 	var work sync.WaitGroup
 	var removals, failures atomic.Int64
 	slots := flow.NewSemaphore(maxConcurrentEarlyCools)
 	for _, r := range rooms {
-		if slots.Acquire(ctx) != nil || failures.Load() >= maxConsecutiveFailures {
-			rest = nil
+		if slots.Acquire(ctx) != nil {
 			break
 		}
 		if !wanted(r) {
 			slots.Release()
 			rest = append(rest, r)
 			continue
+		}
+		if failures.Load() >= maxConsecutiveFailures && !flow.Sleep(ctx, failurePause, nil) {
+			break
 		}
 		work.Go(func() {
 			defer slots.Release()
@@ -230,10 +234,14 @@ func (p *Partition) checkCoolable(r idleRoom) error {
 	if err != nil && !errors.Is(err, redis.Nil) {
 		return err
 	}
+	hasSessions, err := p.env.Storing.SIsMember(p.ctx, p.env.Keys.Live(p.number), r.name).Result()
+	if err != nil {
+		return err
+	}
 	lastUse, _ := replog.ParseID(positions[0]) // zero without a checkpoint
 	trimmed, _ := replog.ParseID(base)         // zero before the first trim
 	switch {
-	case r.lastUse != replog.ID{} && r.lastUse != lastUse:
+	case hasSessions, r.lastUse != replog.ID{} && r.lastUse != lastUse:
 		return errBusy
 	case lastUse.After(trimmed):
 		p.wantsTrim.Store(true)

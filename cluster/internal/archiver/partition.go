@@ -254,11 +254,13 @@ func (p *Partition) Changed(id replog.ID, c *replog.Recorded) {
 	if c.Changed {
 		p.changedLocked(r, id, p.env.Lease.Age(id))
 	}
+	deleted := false // deletions wait for no space, so the checkpoint must free the document's at once
 	for _, change := range c.Changes {
+		deleted = deleted || change.Kind == document.ChangeDelete
 		r.tail.erased = r.tail.erased || change.Kind == document.ChangeErase
 		r.Changes.Add(change)
 	}
-	pressing := r.State() == writebehind.Waiting && r.Changes.NeedsEarlyWrite() // a failed write keeps its backoff
+	pressing := r.State() == writebehind.Waiting && (deleted || r.Changes.NeedsEarlyWrite()) // a failed write keeps its backoff
 	if c.Urgent || pressing {
 		r.MarkDue()
 		flow.Wake(p.woken)
