@@ -87,8 +87,8 @@ func archiveUnreadError(err error) error {
 	return &room.NotAsked{Why: fmt.Errorf("%w: %v", driver.ErrArchiveUnread, err)} //nolint:errorlint // the archive's timeout must not look like the caller's
 }
 
-// readCold answers a read of a room that is only in the archive, without loading it into Redis. It
-// returns nil and no error for any other room.
+// readCold answers a read of a room that is only in the archive, or an event, which nobody hears there, without loading
+// the room into Redis. It returns nil and no error for any other room.
 func (n *Node) readCold(ctx context.Context, id string, q *request.Request) (*request.Answer, error) {
 	i := n.current.Load()
 	if i.archiver == nil {
@@ -108,7 +108,7 @@ func (n *Node) readCold(ctx context.Context, id string, q *request.Request) (*re
 	}
 	var s *room.Snapshot
 	var err error
-	if q.Kind == request.AskBans && q.Whole { // see [driver.Host.Standing]
+	if q.Kind == request.AskSay || q.Kind == request.AskBans && q.Whole { // see [driver.Host.Standing]
 		s, err = n.outlineOf(ctx, id, requested)
 	} else {
 		s, err = n.fetchCold(ctx, id)

@@ -149,6 +149,8 @@ func TestOnlyRequestsThatAddWaitForSpace(t *testing.T) {
 	poll.Until(t, "Redis to be short", func() bool { return n.current.Load().Headroom.Of(ctx, 0).Short() })
 
 	check(t, errors.Join(n.Ban(ctx, "banned", "troll", time.Hour, ""), n.Delete(ctx, "deleted", time.Hour), n.Erase(ctx, "erased", time.Hour, room.Guard{})))
+	_, err := n.Create(ctx, "empty", nil) // as the erasure of a room that has only files does
+	check(t, err)
 	write := func(ctx context.Context) error {
 		_, err := n.Write(ctx, "written", room.Write{Patches: []byte(`[{"n/Note":{"x":1}}]`)})
 		return err
@@ -159,6 +161,37 @@ func TestOnlyRequestsThatAddWaitForSpace(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	check(t, errors.Join(s.redis.Del(ctx, "other data").Err(), write(ctx)))
+}
+
+func TestBanCountsForFilesAfterItsRoomHasGoneColdEarly(t *testing.T) {
+	s, ctx := newTestBackends(t), t.Context()
+	n := s.node("a", idlesQuickly)
+	_, err := n.host().Standing(ctx, "r") // which caches the outline
+	check(t, errors.Join(err, n.Ban(ctx, "r", "troll", time.Hour, "")))
+	s.awaitCold("r")
+	if standing, err := n.host().Standing(ctx, "r"); err != nil || len(standing.Bans) != 1 {
+		t.Errorf("the bans are %+v, %v", standing.Bans, err)
+	}
+}
+
+func TestEventLeavesARoomCold(t *testing.T) {
+	s, ctx := newTestBackends(t), t.Context()
+	n := s.node("a", idlesQuickly)
+	for _, id := range []string{"r", "deleted"} {
+		_, err := n.Create(ctx, id, bulkRoom(t, 100))
+		check(t, err)
+	}
+	_, err := n.Create(ctx, "empty", nil)
+	check(t, errors.Join(err, n.Delete(ctx, "deleted", time.Hour)))
+	s.awaitCold("r", "empty", "deleted")
+	for id, want := range map[string]error{"r": nil, "empty": nil, "deleted": room.ErrNoRoom, "unknown": room.ErrNoRoom} {
+		if err := n.Say(ctx, id, []byte(`{}`)); !errors.Is(err, want) || s.inRedis(id) {
+			t.Errorf("%s: %v; in Redis: %t", id, err, s.inRedis(id))
+		}
+	}
+	w := visit(t, n, "r", "w")
+	check(t, n.Say(ctx, "r", []byte(`{"said":1}`)))
+	w.awaitFrame(`"said":1`)
 }
 
 func TestNothingGoesColdEarlyAfterWarm(t *testing.T) {

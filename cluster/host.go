@@ -61,7 +61,7 @@ func (n *Node) request(ctx context.Context, id string, q *request.Request) (*req
 		return nil, err
 	}
 	defer release()
-	if q.Kind == request.AskRead || q.Kind == request.AskBans || q.Kind == request.AskArchive || q.DryRun {
+	if q.Kind == request.AskRead || q.Kind == request.AskBans || q.Kind == request.AskArchive || q.Kind == request.AskSay || q.DryRun {
 		if a, err := n.readCold(ctx, id, q); a != nil || err != nil {
 			return a, err
 		}

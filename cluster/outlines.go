@@ -7,22 +7,29 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
 )
 
-// An outline is a cold room without its components: all that a request for one of its files needs. A page sends
+// An outline is a cold room without its components: all that an event, or a request for one of its files, needs. A page sends
 // many such requests, so a node caches the outline briefly. A room changes only in Redis, and then stays there for
-// ColdAfter. So an outline that is younger than that is current whenever the room is found to be cold.
+// as long as Redis could lose the change, however early it goes cold. So an outline that is younger than that is current
+// whenever the room is found to be cold.
 type outline struct {
 	snapshot  *room.Snapshot
 	checkedAt time.Time // before the room was found to be cold
 }
 
-const (
-	maxOutlines   = 256
-	maxOutlineAge = 10 * time.Second
-)
+const maxOutlines = 256
+
+// maxOutlineAge is half of the shortest time for which a changed room stays in Redis.
+func (c *Config) maxOutlineAge() time.Duration {
+	if c.recentFor != nil {
+		return c.recentFor() / 2
+	}
+	return redisx.DurableAfter / 2
+}
 
 func newOutlines() *lru.Cache[string, outline] {
 	byRoom, _ := lru.New[string, outline](maxOutlines) // it fails only for a size below 1
@@ -31,7 +38,7 @@ func newOutlines() *lru.Cache[string, outline] {
 
 // outlineOf returns the outline of a room that was found to be cold after checkedAt.
 func (n *Node) outlineOf(ctx context.Context, id string, checkedAt time.Time) (*room.Snapshot, error) {
-	if known, _ := n.outlines.Get(id); time.Since(known.checkedAt) < min(n.config.ColdAfter/2, maxOutlineAge) {
+	if known, _ := n.outlines.Get(id); time.Since(known.checkedAt) < min(n.config.ColdAfter/2, n.config.maxOutlineAge()) {
 		return known.snapshot, nil
 	}
 	timestamp, extras, err := n.readOutline(ctx, id)

@@ -38,6 +38,8 @@ func (n *Node) claimSpace(ctx context.Context, id string, q *request.Request) (r
 	switch {
 	case !isCold && !q.TakesSpace():
 		return func() {}, nil
+	case appended+stored == 0: // an erasure creates an empty room if there are only files
+		return func() {}, nil
 	case !server.CouldHold(appended, stored):
 		return nil, room.ErrNoSpace
 	}
