@@ -43,7 +43,10 @@ func (m *Manager) List(ctx context.Context, o ListOptions) (rooms []Info, more b
 		}
 		for _, id := range ids {
 			info, err := lookup(id)
-			if errors.Is(err, ErrNoRoom) || errors.Is(err, ErrBadSnapshot) || info.Deleted && !o.Deleted {
+			if errors.Is(err, ErrBadSnapshot) {
+				info, err = Info{ID: id, Damaged: true}, nil
+			}
+			if errors.Is(err, ErrNoRoom) || info.Deleted && !o.Deleted {
 				continue
 			}
 			if err != nil {
@@ -187,7 +190,9 @@ func (m *Manager) storedInfo(ctx context.Context, id string, changed time.Time) 
 			return Info{}, err
 		}
 		known = cachedInfo{changed: changed}
-		if s != nil {
+		if err != nil {
+			known.info.Damaged, known.listed = true, true
+		} else if s != nil {
 			known.info, known.listed = meta.ListEntry(engine.StoredInfo(s, nil))
 		}
 		known.info.ID = id

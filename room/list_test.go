@@ -57,3 +57,18 @@ func TestListReadsOnlyChangedRooms(t *testing.T) {
 		expect(0, 3)
 	})
 }
+
+// A job that goes through the list, such as a customer's erasure, must not overlook a room that cannot be read.
+func TestListMarksAnUnreadableRoom(t *testing.T) {
+	unreadable := func(context.Context, string) error { return fmt.Errorf("a.json: %w", ErrBadSnapshot) }
+	storage := &listing{&fakeStorage{load: unreadable}, map[string]time.Time{}}
+	managed(t, Config{Storage: storage}, func(t *testing.T, m *Manager) {
+		storage.saved["a"] = time.Now().Add(-time.Minute)
+		for range 2 { // the second time from the cache
+			rooms, _, err := m.List(t.Context(), ListOptions{})
+			if err != nil || len(rooms) != 1 || rooms[0].ID != "a" || !rooms[0].Damaged {
+				t.Errorf("the list has %+v: %v", rooms, err)
+			}
+		}
+	})
+}

@@ -81,7 +81,7 @@ type Room struct {
 	Sessions   int        `json:"sessions" doc:"Connected now."`
 	LastChange *time.Time `json:"lastChange" doc:"When its document was changed last; null if that is not known."`
 	Owner      string     `json:"owner" doc:"The name of the node that owns it."`
-	Damaged    bool       `json:"damaged,omitempty" doc:"Only in the list: the room is damaged in the archive or in Redis, and nothing else is known of it. See docs/recovery.md."`
+	Damaged    bool       `json:"damaged,omitempty" doc:"Only in the list: the room is damaged in its storage or in Redis, and nothing else is known of it. See docs/recovery.md."`
 	Deleted    bool       `json:"deleted,omitempty" doc:"Only in a list with deleted=true: the room was deleted or erased."`
 
 	At *Point `json:"at,omitempty" doc:"Only for a copy of an earlier moment: the state of the original that was taken."`

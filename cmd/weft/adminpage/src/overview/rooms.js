@@ -121,7 +121,7 @@ export class Rooms {
     }, (tr, room) => {
       tr.cells[1]?.classList.toggle('busy', room.rate > 0)
       const texts = room.damaged
-        ? ['damaged', '', '', 'run weft archive repair']
+        ? ['damaged', '', '', 'see docs/recovery.md']
         : [room.rate ? `${pace(room.rate)}/s` : '–', number(room.sessions), size(room.bytes), room.lastChange ? `${since(room.lastChange)} ago` : '']
       for (const [at, text] of [...texts, room.owner].entries()) set(tr.cells[at + 1], text)
     })
