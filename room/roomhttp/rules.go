@@ -146,6 +146,7 @@ type preview[T any] struct {
 }
 
 func (a *api) previewRepair(x *exchange) error {
+	x.dryRun = true
 	text, free, err := a.bodies.read(x, a.bodies.maxBytes)
 	defer free()
 	if err != nil {
