@@ -25,13 +25,13 @@ const maxStepLength = 1 << 20
 
 /** Finds the definitions with migrations in a module, an object or a list, and returns them by name. */
 export function migrationsOf(components: object, schema: Record<string, { fields: object } | undefined>): Map<string, Migration> {
-  const defs = [...definitionsIn(components)] as unknown as Def[]
+  const defs = [...new Set(definitionsIn(components))] as unknown as Def[]
   if (defs.length === 0) throw new TypeError('components must have what defineCanvasComponent or defineCanvasSingleton returns')
   const migrations = new Map<string, Migration>()
   for (const def of defs.filter(({ sync, migrations }) => sync === 'document' && migrations.length > 0)) {
-    if ((migrations.get(def.name)?.def ?? def) !== def) throw new TypeError(`two different components have the name "${def.name}"`)
+    if (migrations.has(def.name)) throw new TypeError(`two different components have the name "${def.name}"`)
     const fields = new Set(['_exists', '_version', ...Object.keys({ ...def.schema, ...schema[def.name]?.fields })])
-    migrations.set(def.name, { def, fields, hasRules: def.name in schema })
+    migrations.set(def.name, { def: checkedMigrations(def), fields, hasRules: def.name in schema })
   }
   return migrations
 }
@@ -40,6 +40,21 @@ export function migrationsOf(components: object, schema: Record<string, { fields
 function storable(name: string, value: unknown): unknown {
   if (typeof value === 'number' && !Number.isFinite(value)) throw new Error(`the result has ${value} at "${name}"`)
   return ArrayBuffer.isView(value) ? Array.from(value as Uint8Array) : value
+}
+
+/** A migration that returns nothing, or a promise, would leave every component without its fields. */
+function checkedMigrations(def: Def): Def {
+  const migrations = def.migrations.map((step) => ({
+    ...step,
+    upgrade(data: Fields, from: unknown) {
+      const result: unknown = step.upgrade(data, from)
+      if (result instanceof Promise) result.catch(() => {}) // an unhandled rejection would end the process
+      if (Object.prototype.toString.call(result) !== '[object Object]')
+        throw new Error(`the migration "${step.name}" must return the fields, and cannot be async`)
+      return result as Fields
+    },
+  }))
+  return Object.create(def, { migrations: { value: migrations } }) as Def
 }
 
 /** Returns the JSON of a component as it should be stored, or undefined if it is stored so. */

@@ -55,11 +55,13 @@ async function untilAdmitted<T>(attempt: () => Promise<T>, { signal }: CallOptio
   }
 }
 
-async function* roomIds(client: Client, { prefix, signal }: MigrateOptions): AsyncGenerator<string, void> {
+type Listed = NonNullable<Output<'listRooms'>['items']>[number]
+
+async function* listRooms(client: Client, { prefix, signal }: Pick<MigrateOptions, 'prefix' | 'signal'>): AsyncGenerator<Listed, void> {
   let after: string | undefined
   do {
     const page: Output<'listRooms'> = await untilAdmitted(() => client.listRooms({ prefix, after }, { signal }), { signal })
-    for (const { id } of page.items ?? []) yield id
+    yield* page.items ?? []
     after = page.next ?? undefined
   } while (after !== undefined)
 }
@@ -107,7 +109,9 @@ async function migrateRoom(
  */
 export async function migrateRooms<Definitions>(typed: Client<Definitions>, options: MigrateOptions): Promise<MigrationResult> {
   const client = typed as unknown as Client
-  const { components, dryRun, concurrency = 4, onProgress, signal } = options
+  const { components, prefix, dryRun, concurrency = 4, onProgress, signal, ...unknown } = options
+  // With a misspelled dryRun or prefix, the run would write where it was told not to.
+  for (const name of Object.keys(unknown)) throw new TypeError(`migrateRooms has no option "${name}"`)
   if (!Number.isInteger(concurrency) || concurrency < 1) throw new TypeError('concurrency must be a whole number, and at least 1')
   const schema = await untilAdmitted(() => client.getSchema({}, { signal }), options)
   const migrations = migrationsOf(components, schema.components)
@@ -118,10 +122,11 @@ export async function migrateRooms<Definitions>(typed: Client<Definitions>, opti
 
   const progress: MigrationProgress = { rooms: 0, migrated: 0, components: 0, failed: 0 }
   const failures: MigrationFailure[] = []
-  async function visit(room: string) {
+  async function visit({ id: room, damaged }: Listed) {
     let changed = 0
     let error: Error | undefined
     try {
+      if (damaged) throw new Error('the room is damaged: see docs/recovery.md')
       await migrateRoom(client, room, migrations, options, (n) => (changed += n))
     } catch (cause) {
       signal?.throwIfAborted()
@@ -135,7 +140,7 @@ export async function migrateRooms<Definitions>(typed: Client<Definitions>, opti
   }
 
   // The workers share the list. If one throws, that closes the list, and the others end after their rooms.
-  const rooms = roomIds(client, options)
+  const rooms = listRooms(client, { prefix, signal })
   const workers = Array.from({ length: concurrency }, async () => {
     for await (const room of rooms) await visit(room)
   })

@@ -112,6 +112,24 @@ await test('wrong options and an old schema are refused before any room is read'
   await assert.rejects(migrateRooms(weft, { components }), /lacks the migration "mm" of "node"/)
   await assert.rejects(migrateRooms(weft, { components: {} }), /defineCanvasComponent/)
   await assert.rejects(migrateRooms(weft, { components, concurrency: 0 }), /concurrency/)
+  await assert.rejects(migrateRooms(weft, { components, dryrun: true } as never), /no option "dryrun"/)
+})
+
+await test('a migration that returns no fields fails, and empties no component', async (t) => {
+  const { weft, stateOf } = await start(t, { plan: { 'a/node': old(1) } })
+  for (const upgrade of [() => {}, () => null, (data: Fields) => Promise.resolve(data), () => Promise.reject(new Error('late'))]) {
+    const { failures } = await migrateRooms(weft, { components: [{ ...components.Node, migrations: [{ name: 'mm', upgrade }] }] })
+    assert.match(failures[0].error.message, /"mm" must return the fields/)
+    assert.deepEqual(await stateOf('plan'), { 'a/node': old(1) })
+  }
+})
+
+await test('a room that the list marks as damaged fails, and is not waited for', async (t) => {
+  const { weft, hooks } = await start(t, {})
+  const answers = [undefined, Response.json({ items: [{ id: 'cut', damaged: true }], next: null })] // after the schema
+  hooks.intercept = () => answers.shift()
+  const { failures } = await migrateRooms(weft, { components })
+  assert.match(`${failures[0].room}: ${failures[0].error.message}`, /^cut: the room is damaged/)
 })
 
 await test("the library's shapes name their version, for an app that has added a migration to the editor's components", async (t) => {
