@@ -193,6 +193,10 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 	sh.refuses("weft delete --prefix acme --erase --yes", "letter or digit")
 	sh.refuses("weft delete --prefix '' --erase --yes", "is empty")
 	sh.refuses(erase, "erase 3 rooms")
+	sh.refuses(erase, "[y/N] \nweft: nothing was erased")
+	if out := sh.run("weft delete --prefix 'acme/*' --erase --yes 2>&1"); !strings.Contains(out, "a prefix is no pattern") {
+		t.Errorf("a prefix that finds no room prints %q", out)
+	}
 	sh.prints("weft rooms"+listIDs, "acme/plan-7 acme2/plan")
 	for range 2 {
 		if out, err := sh.try(erase, "yes\n"); err != nil || out != "rooms: 3 erased\n" {

@@ -48,10 +48,10 @@ func (d *deletion) byPrefix(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("nothing was %sd, since the rooms cannot be listed: %w", d.verb(), err)
 	}
-	if len(sizes) > 0 {
-		if err := d.confirm(ctx, len(sizes)); err != nil {
-			return err
-		}
+	if len(sizes) == 0 {
+		fmt.Fprintf(d.p.Stderr, "weft: no room's id begins with %q: a prefix is no pattern, and an API key finds only its own rooms\n", d.prefix)
+	} else if err := d.confirm(ctx, len(sizes)); err != nil {
+		return err
 	}
 	done, err := d.deleteAll(ctx, sizes)
 	if d.server.asJSON {
@@ -110,15 +110,18 @@ func (d *deletion) confirm(ctx context.Context, count int) error {
 	answer := make(chan string, 1)
 	go func() { // a read of the terminal cannot be interrupted, so this may last until the process exits
 		line, _ := bufio.NewReader(os.Stdin).ReadString('\n')
-		answer <- strings.ToLower(strings.TrimSpace(line))
+		answer <- line
 	}()
+	var line string
 	select {
 	case <-ctx.Done():
-		return context.Cause(ctx)
-	case line := <-answer:
-		if line == "y" || line == "yes" {
-			return nil
-		}
+	case line = <-answer:
+	}
+	if !strings.HasSuffix(line, "\n") { // after an interrupt, or at the end of the input
+		fmt.Fprintln(d.p.Stderr)
+	}
+	if word := strings.ToLower(strings.TrimSpace(line)); word == "y" || word == "yes" {
+		return nil
 	}
 	return fmt.Errorf("nothing was %sd: answer yes, or add --yes", d.verb())
 }
