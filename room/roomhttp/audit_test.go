@@ -12,7 +12,7 @@ func TestDryRunIsNotLoggedAsAWrite(t *testing.T) {
 	p.post("revert", `{"from":"ADA","subject":"bob","dryRun":true}`).is(200, `"*"`)
 	p.post("restore", `{"at":"ADA"}`).is(200, `"*"`)
 	p.do("POST", "/v1/rules/preview", `{"timestamp":1,"state":{}}`) // for the dry run of an import
-	p.server.Close() // the line is written after the response
+	p.server.Close()                                                // the line is written after the response
 	for line, want := range map[string]int{
 		`"API dry run" operation=restoreRoom`:         1,
 		`"API dry run" operation=revertChanges`:       1,
