@@ -160,6 +160,7 @@ func TestOnlyRequestsThatAddWaitForSpace(t *testing.T) {
 	if err := write(impatient); !errors.Is(err, driver.ErrRedisShort) || s.inRedis("written") {
 		t.Errorf("got %v", err)
 	}
+	checkReportsShortage(t, n)
 	check(t, errors.Join(s.redis.Del(ctx, "other data").Err(), write(ctx)))
 }
 

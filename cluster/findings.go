@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/room"
 )
 
 // trouble is a sentence about a problem, with what users notice of it.
@@ -67,8 +69,30 @@ func (i *incarnation) notSaved() driver.Effect {
 	return driver.NotSaved
 }
 
-// findings implements [driver.Host.Findings]. While Redis is away, that is the only finding, since the others would be its
-// consequences or out of date.
+// ownFindings lists the problems that this node sees by itself. It does not ask Redis.
+func (n *Node) ownFindings() (list []driver.Finding) {
+	for _, t := range n.troubles() {
+		list = append(list, driver.FindingOf(t.effect, t.text))
+	}
+	if len(n.current.Load().Headroom.Full()) == 0 { // otherwise that is the cause of both
+		for _, text := range n.Stalled() {
+			list = append(list, driver.FindingOf(driver.NotSaved, text))
+		}
+		list = append(list, n.spaceFindings()...)
+	}
+	return append(list, n.announcedFindings()...)
+}
+
+// announcedFindings are those of the parts around the node; see [peers.AnnounceFindings].
+func (n *Node) announcedFindings() []driver.Finding {
+	if findings := n.stats.findings.Load(); findings != nil {
+		return (*findings)()
+	}
+	return nil
+}
+
+// findings implements [driver.Host.Findings]. While Redis is away, that is the cluster's only finding, since the others
+// would be its consequences or out of date.
 func (n *Node) findings(ctx context.Context) (list []driver.Finding) {
 	i := n.current.Load()
 	isFull := len(i.Headroom.Full()) > 0
@@ -76,22 +100,19 @@ func (n *Node) findings(ctx context.Context) (list []driver.Finding) {
 	if !i.Lease.Valid() && n.ctx.Err() == nil {
 		last := n.RedisTrouble()
 		if explained := isFull && err == nil && (last == nil || redisx.IsFull(last)); !explained {
-			return []driver.Finding{redisFinding(driver.NotSaved, last)}
+			return append([]driver.Finding{redisFinding(driver.NotSaved, last)}, n.announcedFindings()...)
 		}
 	}
-	if err != nil {
+	nodes, _ := n.Nodes(ctx) // it reads only the gossip
+	ofNodes, unread := n.findingsOf(ctx, nodes)
+	if err = cmp.Or(err, unread); err != nil {
 		list = append(list, redisFinding(driver.RoomsPaused, err))
 	}
-	for _, t := range n.troubles() {
-		list = append(list, driver.FindingOf(t.effect, t.text))
-	}
+	list = append(list, ofNodes...)
 	if isFull {
 		return list
 	}
-	for _, text := range n.Stalled() {
-		list = append(list, driver.FindingOf(driver.NotSaved, text))
-	}
-	return append(list, n.unowned(ctx, owners)...)
+	return append(list, unowned(owners, nodes)...)
 }
 
 // redisFinding describes an error of Redis. A nil error means that Redis is silent.
@@ -100,12 +121,15 @@ func redisFinding(effect driver.Effect, err error) driver.Finding {
 		return driver.FindingOf(effect, "Redis does not answer in time: check that it is running, its load and the network")
 	}
 	text := shorttext.OneLine(redishealth.Explain(err, "its address", ""))
-	return driver.FindingOf(effect, strings.Replace(text, "redis at its address", "Redis", 1))
+	text = strings.Replace(text, "redis at its address", "Redis", 1)
+	if strings.HasPrefix(text, "Redis refuses: ") { // Redis's own reply follows, and no advice
+		return driver.Finding{Effect: effect, Cause: text, Advice: []string{"check Redis's log, its disk and its replicas"}}
+	}
+	return driver.FindingOf(effect, text)
 }
 
 // unowned reports the partitions whose owner is none of the living nodes.
-func (n *Node) unowned(ctx context.Context, owners []string) []driver.Finding {
-	nodes, _ := n.Nodes(ctx) // it reads only the gossip
+func unowned(owners []string, nodes []room.NodeInfo) []driver.Finding {
 	for _, node := range nodes {
 		owners = slices.DeleteFunc(owners, func(id string) bool { return id == node.ID })
 	}

@@ -98,9 +98,10 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	return n, nil
 }
 
-// report publishes the node's events, traces and refusals until ctx ends.
+// report publishes the node's events, findings, traces and refusals until ctx ends.
 func (n *Node) report(ctx context.Context, tasks *sync.WaitGroup) {
 	tasks.Go(func() { n.journalLoop(ctx) })
+	tasks.Go(func() { n.findingsLoop(ctx) })
 	tasks.Go(func() { n.traceLoop(ctx) })
 	tasks.Go(func() { n.webhookQueueLoop(ctx) })
 }

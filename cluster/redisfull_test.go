@@ -96,6 +96,7 @@ func TestRoomsDoNotFillRedis(t *testing.T) {
 	if !errors.Is(err, room.ErrNoSpace) || made < 5 {
 		t.Errorf("after %d rooms: %v", made, err)
 	}
+	checkReportsShortage(t, n)
 	w.drawn("after")
 	err, made = nil, 0
 	for ; err == nil && made < 64; made++ { // a few may pass, since the logs of the rooms have been trimmed

@@ -17,6 +17,8 @@ const (
 	// the request half of the API's time.
 	spaceTimeout      = driver.RequestTimeLimit / 2
 	spacePollInterval = 50 * time.Millisecond
+	// spaceReportTime is how long a refusal for lack of space is among the node's findings.
+	spaceReportTime = time.Minute
 )
 
 // claimSpace keeps a backend's request from taking the memory in Redis that clients' edits need. With an archive, the request
@@ -28,6 +30,7 @@ func (n *Node) claimSpace(ctx context.Context, id string, q *request.Request) (r
 	nothingGoesCold := i.archiver == nil || i.archiver.Warmed()
 	switch {
 	case nothingGoesCold && q.TakesSpace() && server.Scarce(appended):
+		n.stats.refusedForSpace.Store(new(time.Now()))
 		return nil, room.ErrNoSpace
 	case nothingGoesCold, !q.Kind.Adds(), q.DryRun:
 		return func() {}, nil
@@ -67,7 +70,20 @@ func (n *Node) awaitSpace(ctx context.Context, server *redishealth.Server, appen
 			return release, nil
 		}
 		if !flow.Sleep(ctx, spacePollInterval, nil) {
+			n.stats.refusedForSpace.Store(new(time.Now()))
 			return nil, &room.NotAsked{Why: driver.ErrRedisShort}
 		}
 	}
+}
+
+// spaceFindings reports recent refusals, which begin long before Redis is full.
+func (n *Node) spaceFindings() []driver.Finding {
+	last := n.stats.refusedForSpace.Load()
+	if last == nil || time.Since(*last) >= spaceReportTime {
+		return nil
+	}
+	return []driver.Finding{{
+		Effect: driver.BackendRefused, Cause: "Redis was too short of memory for a backend's request at " + last.UTC().Format(time.RFC3339),
+		Advice: []string{"raise its maxmemory, delete rooms, or remove other data from it"},
+	}}
 }

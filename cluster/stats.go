@@ -19,7 +19,10 @@ import (
 
 // stats counts what a node does.
 type stats struct {
-	hasKeys atomic.Pointer[func() bool] // see [peers]; nil means that the node has keys
+	hasKeys  atomic.Pointer[func() bool]             // see [peers]; nil means that the node has keys
+	findings atomic.Pointer[func() []driver.Finding] // see [peers]; may be nil
+
+	refusedForSpace atomic.Pointer[time.Time] // when Redis last had no space for a backend's request
 
 	edge     edge.Counts
 	delivery delivery.Counts

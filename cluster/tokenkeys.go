@@ -11,7 +11,7 @@ import (
 // leaseHoldersTimeout is shorter than the timeout of a readiness probe.
 const leaseHoldersTimeout = time.Second
 
-// peers implements [driver.Peers] through the gossip.
+// peers implements [driver.Peers]. The state of the keys goes through the gossip.
 type peers struct{ node *Node }
 
 func (p peers) AnnounceKeys(hasKeys func() bool) { p.node.stats.hasKeys.Store(&hasKeys) }

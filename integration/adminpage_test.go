@@ -22,7 +22,10 @@ func TestAdminPage(t *testing.T) { t.Parallel(); testAdminPage(t, "admin.test.mj
 func TestAdminPageInUse(t *testing.T) { t.Parallel(); testAdminPage(t, "admin-use.test.mjs") }
 
 // TestAdminPageInTrouble runs node/admin-trouble.test.mjs: what the pages say while Redis is full, hangs or is gone.
-func TestAdminPageInTrouble(t *testing.T) { t.Parallel(); testAdminPage(t, "admin-trouble.test.mjs") }
+func TestAdminPageInTrouble(t *testing.T) {
+	t.Parallel()
+	testAdminPage(t, "admin-trouble.test.mjs", "WEFT_MAX_CONNECTIONS=1")
+}
 
 // adminKeys are the API keys of a node that requires one. Each key is also its own id.
 var adminKeys = map[string]string{
@@ -31,8 +34,9 @@ var adminKeys = map[string]string{
 }
 
 // testAdminPage runs a test file in headless Chromium against three nodes with an archive. The second node has its API at
-// an address of its own, which requires a key. The tests save images to screenshots/.
-func testAdminPage(t *testing.T, file string) {
+// an address of its own, which requires a key, and the third has the variables in thirdEnv. The tests save images to
+// screenshots/.
+func testAdminPage(t *testing.T, file string, thirdEnv ...string) {
 	t.Helper()
 	check := func(err error) {
 		t.Helper()
@@ -57,8 +61,11 @@ func testAdminPage(t *testing.T, file string) {
 	cluster, err := local.Start(t.Context(), local.Config{
 		Weft: need(t, weftBinary), Dir: t.TempDir(), Args: []string{"--dev", "--archive-url", archive.String()}, Log: t.Output(),
 		Prepare: func(p *local.Program) {
-			if p.Name == "node-2" {
+			switch p.Name {
+			case "node-2":
 				p.Env = []string{"WEFT_API_LISTEN=" + api, "WEFT_API_KEYS_FILE=" + keysFile}
+			case "node-3":
+				p.Env = thirdEnv
 			}
 		},
 	})

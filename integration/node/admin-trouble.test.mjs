@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { admin, api, call, heading, isSynced, launch, nodes, open, openWith, redis, screenshots, stroke, visit } from './lib/admin.mjs'
+import { admin, api, call, enter, heading, isSynced, launch, nodes, open, openWith, redis, screenshots, stroke, visit } from './lib/admin.mjs'
 import { command } from './lib/redis.mjs'
 import { until } from './lib/server.mjs'
 
@@ -54,6 +54,13 @@ test('one answer about health', { timeout: 420_000 }, async (t) => {
     for (const page of Object.values(views)) await heading(page, 'All is well').waitFor()
     await views.room.locator('#items li').first().waitFor()
     await allPictures('well', ann)
+  })
+
+  await t.test("one node's problem shows on the others' pages", async (t) => {
+    const only = await enter(t, nodes[2].clients, 'class-3', 'only') // the node has space for one connection
+    await allSay('Some people cannot connect', /connection limit.*Raise .*Reported by node-3$/)
+    only.terminate()
+    for (const page of Object.values(views)) await heading(page, 'All is well').waitFor()
   })
 
   await t.test('Redis is full', async () => {

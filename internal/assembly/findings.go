@@ -16,22 +16,41 @@ import (
 // findingsTimeout bounds the questions to Redis, so that the API answers while Redis does not.
 const findingsTimeout = 2 * time.Second
 
-// findings returns what /readyz?verbose knows, and the state of the other nodes, in terms of what users notice.
+// findingAnnouncer is a cluster's [driver.Peers].
+type findingAnnouncer interface {
+	AnnounceFindings(findings func() []driver.Finding)
+}
+
+// shareFindings makes the results of this node's checks part of every node's [driver.Host.Findings].
+func (n *Node) shareFindings() {
+	host, _ := driver.HostOf(n.Host())
+	if peers, ok := host.Peers.(findingAnnouncer); ok {
+		peers.AnnounceFindings(n.Health.findings)
+	}
+}
+
+// findings returns what /readyz?verbose knows on any node, and the nodes' states, in terms of what users notice.
 func (n *Node) findings(ctx context.Context) (list []roomhttp.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, findingsTimeout)
 	defer cancel()
-	var ofRooms []driver.Finding
+	var found, past []driver.Finding
 	if host, _ := driver.HostOf(n.Host()); host.Findings != nil {
-		ofRooms = host.Findings(ctx)
+		found = host.Findings(ctx)
+		if source, ok := n.Host().(eventSource); ok {
+			past = explainAll(recentIncidents(source))
+		}
 	} else {
-		ofRooms = n.localFindings()
+		found = append(n.localFindings(), n.Health.findings()...)
 	}
-	for _, f := range slices.Concat(ofRooms, n.Health.findings(), n.nodeFindings(ctx)) {
+	if Phase(n.Health.phase.Load()) == ShuttingDown {
+		found = append(found, driver.Finding{Effect: driver.Interrupted, Cause: "this node is shutting down"})
+	}
+	for _, f := range slices.Concat(found, n.nodeFindings(ctx), past) {
 		severity := roomhttp.Warning
 		if f.Effect.Critical {
 			severity = roomhttp.Critical
 		}
-		list = append(list, roomhttp.Finding{Severity: severity, Effect: f.Effect.Text, Cause: f.Cause, Advice: f.Advice})
+		list = append(list, roomhttp.Finding{Severity: severity, Effect: f.Effect.Text, Cause: f.Cause, Advice: f.Advice, Nodes: f.Nodes})
 	}
 	return list
 }
@@ -81,11 +100,8 @@ func (n *Node) nodeFindings(ctx context.Context) (list []driver.Finding) {
 	return list
 }
 
-// findings explains the lines of the checks.
+// findings explains the lines of the checks that are about this node.
 func (h *Health) findings() (list []driver.Finding) {
-	if Phase(h.phase.Load()) == ShuttingDown {
-		list = append(list, driver.Finding{Effect: driver.Interrupted, Cause: "this node is shutting down"})
-	}
 	for _, line := range h.missingKeys() {
 		list = append(list, driver.FindingOf(driver.PeopleRefused, line))
 	}
@@ -94,15 +110,21 @@ func (h *Health) findings() (list []driver.Finding) {
 	h.mu.Unlock()
 	for _, c := range checks {
 		switch c.name {
-		case clusterCheck: // the cluster has its own findings
+		case clusterCheck, incidentsCheck: // see [Node.findings]
 		case roomsCheck:
 			list = append(list, unsavedFindings(c.notes())...)
 		default:
-			for _, line := range c.notes() {
-				if !strings.HasSuffix(line, ": ok") && !strings.HasPrefix(line, unknownIncidents) { // the latter follows from an outage of Redis
-					list = append(list, explain(line))
-				}
-			}
+			list = append(list, explainAll(c.notes())...)
+		}
+	}
+	return list
+}
+
+// explainAll explains those of a check's lines that report a problem.
+func explainAll(lines []string) (list []driver.Finding) {
+	for _, line := range lines {
+		if !strings.HasSuffix(line, ": ok") && !strings.HasPrefix(line, unknownIncidents) { // the latter follows from an outage of Redis
+			list = append(list, explain(line))
 		}
 	}
 	return list

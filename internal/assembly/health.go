@@ -48,8 +48,8 @@ type check struct {
 // roomsCheck is the name of a check that takes the place of the line "rooms: ok".
 const roomsCheck = "rooms"
 
-// clusterCheck is the name of the check that lists a cluster's troubles.
-const clusterCheck = "cluster"
+// The names of the checks that list a cluster's troubles, and its nodes' deaths.
+const clusterCheck, incidentsCheck = "cluster", "nodes"
 
 // Set begins a phase.
 func (h *Health) Set(p Phase) { h.phase.Store(int32(p)) }

@@ -97,6 +97,7 @@ func (n *Node) Open(ctx context.Context) (err error) {
 	}
 	n.watchArchive(n.Host())
 	n.shareKeyState()
+	n.shareFindings()
 	n.UseRevocations(ctx, revocations(n.rooms))
 	n.hooks.Store(n.rooms.webhooks())
 	if err := n.openFiles(); err != nil {

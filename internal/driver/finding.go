@@ -17,20 +17,22 @@ var (
 	PeopleRefused = Effect{"Some people cannot connect", true}
 	WorkLost      = Effect{"Saved work may be missing, and deleted rooms may be back", true}
 
-	WorkAtRisk    = Effect{Text: "Saved work is at risk"}
-	RoomsPaused   = Effect{Text: "Some rooms are paused"}
-	Slow          = Effect{Text: "Rooms respond slowly"}
-	ArchiveBehind = Effect{Text: "The history and the archive may lack the latest edits"}
-	Interrupted   = Effect{Text: "Some people may have been interrupted"}
-	FewerNodes    = Effect{Text: "Not every node takes new people"}
-	Unnoticed     = Effect{Text: "Users notice nothing yet, but something needs attention"}
+	WorkAtRisk     = Effect{Text: "Saved work is at risk"}
+	RoomsPaused    = Effect{Text: "Some rooms are paused"}
+	BackendRefused = Effect{Text: "The backend may fail to create or fill rooms"}
+	Slow           = Effect{Text: "Rooms respond slowly"}
+	ArchiveBehind  = Effect{Text: "The history and the archive may lack the latest edits"}
+	Interrupted    = Effect{Text: "Some people may have been interrupted"}
+	FewerNodes     = Effect{Text: "Not every node takes new people"}
+	Unnoticed      = Effect{Text: "Users notice nothing yet, but something needs attention"}
 )
 
-// Finding is a problem that an operator should know of.
+// Finding is a problem that an operator should know of. A cluster's nodes exchange it as JSON, so the fields keep their names.
 type Finding struct {
 	Effect Effect
 	Cause  string
 	Advice []string // the steps to take
+	Nodes  []string // the names of a cluster's nodes that report it, if it is their own observation
 }
 
 // FindingOf reads a line that has the cause before its first ": ", and the advice after it.
@@ -39,5 +41,5 @@ func FindingOf(effect Effect, line string) Finding {
 	if !found {
 		return Finding{Effect: effect, Cause: line}
 	}
-	return Finding{effect, cause, []string{advice}}
+	return Finding{Effect: effect, Cause: cause, Advice: []string{advice}}
 }

@@ -9,7 +9,7 @@ import (
 func (a *api) healthOperations() []operation {
 	return []operation{{
 		method: "GET", path: "/v1/health", id: "getHealth", scope: anyScope,
-		summary: "Returns the problems that the answering node knows of, with what users notice of each. The status is 200 even if there are some.",
+		summary: "Returns the problems of the server or of the whole cluster, with what users notice of each. The status is 200 even if there are some.",
 		status:  http.StatusOK, responseBody: asJSON(health{}), errors: []int{http.StatusNotImplemented},
 		do: a.getHealth,
 	}}
@@ -30,6 +30,7 @@ type Finding struct {
 	Effect   string   `json:"effect" doc:"What users notice. The wording of all texts may change."`
 	Cause    string   `json:"cause,omitempty" doc:"Only for a key with the scope nodes for all rooms, since it may name rooms and addresses."`
 	Advice   []string `json:"advice,omitempty" nullable:"false" doc:"The steps to take; likewise."`
+	Nodes    []string `json:"nodes,omitempty" nullable:"false" doc:"The nodes of a cluster that report it; likewise. The cause is in the first one's words."`
 }
 
 type health struct {
@@ -46,7 +47,7 @@ func (a *api) getHealth(x *exchange) error {
 	seesAll := x.caller.May(Nodes, "") && roomsOf(x.caller) == nil
 	for _, f := range a.config.Health(x.r.Context()) {
 		if !seesAll {
-			f.Cause, f.Advice = "", nil
+			f = Finding{Severity: f.Severity, Effect: f.Effect}
 		}
 		if !slices.ContainsFunc(answer.Findings, func(g Finding) bool { return g.Effect == f.Effect && g.Cause == f.Cause }) {
 			answer.Findings = append(answer.Findings, f)

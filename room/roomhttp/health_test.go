@@ -23,9 +23,9 @@ func TestHealth(t *testing.T) {
 	}
 	start(t, with(nil)).get("/v1/health").is(200, `{"status":"ok","node":"n","findings":[]}`)
 
-	findings := []Finding{{Warning, "slow", "a", nil}, {Critical, "closed", `room "x"`, []string{"repair it"}}, {Warning, "slow", "b", nil}}
+	findings := []Finding{{Warning, "slow", "a", nil, nil}, {Critical, "closed", `room "x"`, []string{"repair it"}, []string{"m"}}, {Warning, "slow", "b", nil, nil}}
 	start(t, with(limited{Nodes}, findings...)).get("/v1/health").is(200, `{"status":"critical","node":"n","findings":[`+
-		`{"severity":"critical","effect":"closed","cause":"room \"x\"","advice":["repair it"]},`+
+		`{"severity":"critical","effect":"closed","cause":"room \"x\"","advice":["repair it"],"nodes":["m"]},`+
 		`{"severity":"warning","effect":"slow","cause":"a"},{"severity":"warning","effect":"slow","cause":"b"}]}`)
 	for _, access := range []Access{limited{Sessions}, tenant{limited{Nodes}}} {
 		start(t, with(access, findings...)).get("/v1/health").is(200,

@@ -133,6 +133,9 @@ func (k Keys) Out(incarnation string) string { return k.Node(incarnation, "out")
 // owner node J), id (of the last entry), gone (the node was declared dead).
 func (k Keys) OutMeta(incarnation string) string { return k.Node(incarnation, "meta") }
 
+// Findings is a string that expires: the problems that a node sees, as a JSON list.
+func (k Keys) Findings(incarnation string) string { return k.Node(incarnation, "findings") }
+
 // Leases is a sorted set: incarnation → lease expiry; "!" + incarnation → when it was declared
 // dead. Both are in ms on Redis's clock.
 func (k Keys) Leases() string { return k.Prefix + "leases" }

@@ -1,8 +1,11 @@
 // The card above every view. It repeats the findings of /v1/health, and draws no conclusions of its own.
 import { find, h, list, set } from './dom.js'
+import { many } from './format.js'
 import { messageOf, statusOf } from './server.js'
 
 const card = find(document, 'verdict')
+/** How many nodes a finding names. */
+const maxNamed = 5
 
 /** @param {string} text */
 const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1)
@@ -36,9 +39,10 @@ function show(state, title, note, findings = []) {
   card.dataset.state = state
   set(card.querySelector('h1'), title)
   set(find(card, 'verdict-note'), note)
-  list(find(card, 'findings'), findings, (finding) => JSON.stringify([title, finding]), ({ severity, effect, cause = '', advice = [] }) =>
+  list(find(card, 'findings'), findings, (finding) => JSON.stringify([title, finding]), ({ severity, effect, cause = '', advice = [], nodes = [] }) =>
     h('li', severity,
       h('p', 'quiet small', effect === title ? '' : effect),
       h('p', 'cause', capitalized(cause)),
-      h('ul', '', ...advice.map((step) => h('li', '', capitalized(step))))))
+      h('ul', '', ...advice.map((step) => h('li', '', capitalized(step)))),
+      h('p', 'quiet small', nodes.length > 0 ? `Reported by ${nodes.length > maxNamed ? many(nodes.length, 'node') : nodes.join(', ')}` : '')))
 }

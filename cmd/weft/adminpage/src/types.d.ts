@@ -21,6 +21,7 @@ interface Finding {
   effect: string
   cause?: string
   advice?: string[]
+  nodes?: string[]
 }
 
 interface Health {
