@@ -182,7 +182,7 @@ test('the page of one node', { timeout: 180_000 }, async (t) => {
   await t.test('shows who may only read no more than that', async () => {
     const page = await openWith(browser, 'key-to-read', url)
     await page.getByRole('link', { name: hostile }).click()
-    await page.getByText('2 people').waitFor()
+    await page.getByText('2 open tabs').waitFor()
     await page.getByText('live', { exact: true }).waitFor()
     assert.deepEqual(await page.locator('button:visible').allTextContents(), ['Change key', 'Show', 'Download'])
     await page.goto(url)

@@ -23,6 +23,12 @@ const reloadEvery = 10_000
 
 const noArchive = 'This server keeps no history. Start it with --archive-url (or WEFT_ARCHIVE_URL) set to a folder, a bucket or a Postgres database.'
 
+/** @param {unknown} problem why the history was not loaded */
+function describe(problem) {
+  if (statusOf(problem) === 501) return noArchive
+  return statusOf(problem) === 404 ? 'No room with this id has a history.' : `The history cannot be shown: ${messageOf(problem)}`
+}
+
 export class Timeline {
   /** @type {{ items: Item[], alarms: Item[], versions: Version[], page: HistoryPage | null, problem?: unknown }} */
   #loaded = { items: [], alarms: [], versions: [], page: null }
@@ -133,7 +139,7 @@ export class Timeline {
     this.#loaded = { items, alarms, versions, page: page ?? this.#loaded.page, problem }
     if (!older) this.#rows = rowsAtOnce
     set(this.#view.get('history-state'), problem ? '' : `as of ${when(this.#loadedAt)}`)
-    set(this.#view.get('history-note'), statusOf(problem) === 501 ? noArchive : problem ? `The history cannot be shown: ${messageOf(problem)}` : '')
+    set(this.#view.get('history-note'), problem ? describe(problem) : '')
     this.#draw()
   }
 

@@ -30,7 +30,7 @@ export class Nodes {
       /** @type {NodeInfo[]} */
       const nodes = await view.all('/v1/nodes')
       this.#show(nodes)
-      numbers.show({ People: number(sum(nodes, (n) => n.sockets)), 'Rooms in memory': number(sum(nodes, (n) => n.rooms)) })
+      numbers.show({ 'Open tabs': number(sum(nodes, (n) => n.sockets)), 'Rooms in memory': number(sum(nodes, (n) => n.rooms)) })
       /** @type {Promise<{ owners: (string | null)[] }>} */
       const partitions = view.json('/v1/partitions')
       partitions.catch(() => drawUnknownRing(view.get('nodes')))

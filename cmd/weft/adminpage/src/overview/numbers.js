@@ -7,7 +7,7 @@ import { request } from '../server.js'
 /** @typedef {Map<string, Map<number, number>>} Histograms for each metric, the count by upper bound */
 
 const names = /** @type {const} */ ([
-  'People', 'Rooms in memory', 'Changes per second', 'Edit to ack, p99', 'Log lag, p99', 'Checkpoint lag', 'Archive lag', 'Rooms left to copy to the archive',
+  'Open tabs', 'Rooms in memory', 'Changes per second', 'Edit to ack, p99', 'Log lag, p99', 'Checkpoint lag', 'Archive lag', 'Rooms left to copy to the archive',
 ])
 /** @typedef {Partial<Record<(typeof names)[number], string>>} Figures */
 

@@ -38,7 +38,7 @@ async function load(ended, prefix, line) {
     /** @type {Usage} */
     const usage = await requestJSON(ended, '/v1/usage', { query: { prefix }, timeout: 60 })
     const parts = [
-      many(usage.rooms, 'room'), many(usage.sessions, 'person', 'people'),
+      many(usage.rooms, 'room'), many(usage.sessions, 'open tab'),
       `${size(usage.documentBytes)} of documents`, `${size(usage.fileBytes)} of files`, `${size(usage.historyBytes)} of history`,
     ]
     set(line, h('strong', '', isolated(prefix), '…'), ` has ${parts.join(' · ')}`, h('span', 'quiet small', ` as of ${clock(Date.now())}`))

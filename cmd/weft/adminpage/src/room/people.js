@@ -97,7 +97,8 @@ export class People {
  * @param {Person} person
  */
 function update(row, { subject, name, tabs }) {
-  const also = subject !== null && subject !== name ? [' ', isolated(subject)] : []
+  const rest = subject?.startsWith(`${name} `) ? subject.slice(name.length + 1) : subject
+  const also = rest !== null && subject !== name ? [' ', isolated(rest)] : []
   row.classList.toggle('left', tabs.length === 0)
   set(row.who, h('strong', '', isolated(name)), h('span', 'quiet small', ...also, tabs.length === 0 ? ' has left' : ''))
   list(row.tabs, tabs, (tab) => tab.id, () => h('li'), (li, tab) => set(li, ...describe(tab)))

@@ -26,7 +26,7 @@ export function showRoom(view, id) {
   view.watch('about', async () => {
     /** @type {RoomInfo | null} */
     const facts = await unlessMissing(view.json(room.path()), null)
-    set(view.get('room-facts'), facts ? describe(facts, people?.count || facts.sessions) : 'There is no such room now. If it was deleted, its history may bring it back.')
+    set(view.get('room-facts'), facts ? describe(facts, people?.count) : 'There is no such room now. If it was deleted, its history may bring it back.')
     changes.note(facts)
     timeline.note(facts)
   })
@@ -34,10 +34,10 @@ export function showRoom(view, id) {
 
 /**
  * @param {RoomInfo} facts
- * @param {number} people
+ * @param {number | undefined} people is known only from the list of sessions
  */
 function describe({ sessions, keys, bytes, timestamp, lastChange, owner }, people) {
-  const who = people < sessions ? `${many(people, 'person', 'people')} in ${sessions} tabs` : many(sessions, 'person', 'people')
+  const who = people && people <= sessions ? `${many(people, 'person', 'people')} in ${many(sessions, 'tab')}` : many(sessions, 'open tab')
   const texts = [who, many(keys, 'component'), size(bytes), `timestamp ${timestamp}`]
   if (lastChange) texts.push(`last changed ${since(lastChange)} ago`)
   if (owner) texts.push(`on ${owner}`)
