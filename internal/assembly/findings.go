@@ -147,8 +147,8 @@ func explain(line string) driver.Finding {
 		return with(driver.PeopleRefused, "the authorizer is "+text, "check the authorizer's server and the network")
 	case topic == "wal" && strings.HasPrefix(text, "slow"):
 		return with(driver.Slow, "the write-ahead log is "+text, "check the load on its disk or database")
-	case topic == "wal":
-		return with(driver.WorkAtRisk, "the write-ahead log is "+text, "check that its disk or database is available and has space")
+	case topic == "wal": // edits wait unacknowledged, as they do while Redis is full
+		return with(driver.NotSaved, "the write-ahead log is "+text, "check that its disk or database is available and has space")
 	case topic == "archive" && strings.HasPrefix(text, rollback.Heading):
 		cause, steps, _ := strings.Cut(text, ": ")
 		return driver.Finding{Effect: driver.WorkLost, Cause: "the archive " + cause, Advice: strings.Split(steps, "; ")}

@@ -22,6 +22,7 @@ func TestChecksBecomeFindings(t *testing.T) {
 		{ArchiveLines(room.ArchiveStatus{Err: errors.New("403")}, 0), []driver.Effect{driver.ArchiveBehind}, 1},
 		{incidentLines([]journal.Entry{{Time: now, Cause: "died", Subject: "a.1"}}, now), []driver.Effect{driver.Interrupted}, 1},
 		{[]string{"pages: pages were refused as banned: ok", unknownIncidents + "EOF"}, nil, 0},
+		{[]string{"wal: failing: no space left on device"}, []driver.Effect{driver.NotSaved}, 1},
 		{[]string{"of a new check"}, []driver.Effect{driver.Unnoticed}, 0},
 	} {
 		var h Health
