@@ -90,17 +90,8 @@ func archiveUnreadError(err error) error {
 // readCold answers a read of a room that is only in the archive, or an event, which nobody hears there, without loading
 // the room into Redis. It returns nil and no error for any other room.
 func (n *Node) readCold(ctx context.Context, id string, q *request.Request) (*request.Answer, error) {
-	i := n.current.Load()
-	if i.archiver == nil {
-		return nil, nil
-	}
 	requested := time.Now()
-	if positions, err := i.store.Positions(ctx, replog.PartitionOf(id), []string{id}); err != nil || positions[0] != "" {
-		n.outlines.Remove(id)
-		return nil, nil //nolint:nilerr // the log waits for Redis
-	}
-	// Its owner has it without a checkpoint if Redis has just lost that.
-	if r, err := i.edge.UrgentQuery(ctx, replog.Item{Kind: replog.ItemPeek, Room: id}); err != nil || r.Found {
+	if cold, err := n.isCold(ctx, id); !cold {
 		return nil, err
 	}
 	if q.Kind == request.AskArchive {
@@ -194,7 +185,7 @@ func (n *Node) awaitArchived(ctx context.Context, id string, timestamp int64, re
 func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
 	a := n.current.Load().archiver
 	rejected := a.WatchRejections(ctx, id)
-	info, err := n.host().Erase(ctx, id, closedFor, request.Guard(g))
+	info, err := n.host().Erase(context.WithValue(ctx, erasureKey{}, true), id, closedFor, request.Guard(g))
 	if err != nil {
 		return err
 	}

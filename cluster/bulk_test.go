@@ -134,22 +134,20 @@ func TestBulkJobsOfManyTimesRedisLeaveSpaceForEdits(t *testing.T) {
 	}
 }
 
-func TestOnlyRequestsThatAddWaitForSpace(t *testing.T) {
+func TestDeletionsAndBansDoNotWaitForSpace(t *testing.T) {
 	s, ctx := newTestBackends(t), t.Context()
 	n := s.node("a", idlesQuickly)
-	ids := []string{"written", "banned", "deleted", "erased"}
+	ids := []string{"written", "banned", "subject", "deleted", "erased"}
 	for _, id := range ids {
 		_, err := n.Create(ctx, id, bulkRoom(t, 100))
 		check(t, err)
 	}
 	s.awaitCold(ids...)
-	const limit = 64 << 20
-	check(t, s.redis.SetRange(ctx, "other data", limit*3/4-s.usedMemory(), "x").Err())
-	setMaxMemory(t, s.redis.Client, s.usedMemory()*4/3)
-	poll.Until(t, "Redis to be short", func() bool { return n.current.Load().Headroom.Of(ctx, 0).Short() })
+	s.makeShort(n)
 
 	check(t, errors.Join(n.Ban(ctx, "banned", "troll", time.Hour, ""), n.Delete(ctx, "deleted", time.Hour), n.Erase(ctx, "erased", time.Hour, room.Guard{})))
-	_, err := n.Create(ctx, "empty", nil) // as the erasure of a room that has only files does
+	check(t, n.Moderate(ctx, "subject", room.Measure{Subject: "troll", Ban: true}, time.Hour))
+	_, err := n.Create(ctx, "empty", nil)
 	check(t, err)
 	write := func(ctx context.Context) error {
 		_, err := n.Write(ctx, "written", room.Write{Patches: []byte(`[{"n/Note":{"x":1}}]`)})

@@ -201,8 +201,8 @@ type Config struct {
 	stalledAfter time.Duration
 	// keepAliveInterval replaces [redisx.KeepAliveInterval] in tests.
 	keepAliveInterval time.Duration
-	// recheckInterval replaces the constant of that name in tests.
-	recheckInterval time.Duration
+	// recheckInterval and spaceTimeout replace the constants of those names in tests.
+	recheckInterval, spaceTimeout time.Duration
 	// recentFor is passed to [owner.Config]; tests change it.
 	recentFor func() time.Duration
 	// applyTimeoutSeconds is the time limit for applying one item, in seconds; tests change it.

@@ -61,7 +61,7 @@ func (n *Node) request(ctx context.Context, id string, q *request.Request) (*req
 		return nil, err
 	}
 	defer release()
-	if q.Kind == request.AskRead || q.Kind == request.AskBans || q.Kind == request.AskArchive || q.Kind == request.AskSay || q.DryRun {
+	if leavesCold(q) {
 		if a, err := n.readCold(ctx, id, q); a != nil || err != nil {
 			return a, err
 		}
@@ -80,7 +80,7 @@ func (n *Node) request(ctx context.Context, id string, q *request.Request) (*req
 // edge that via returns at that time.
 func sendRequest(ctx context.Context, via func() *edge.Edge, id string, q *request.Request) (*request.Answer, error) {
 	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), MayCreateRoom: q.Begins()}
-	it.Urgent = !q.Kind.Adds() && q.Kind != request.AskRecover && it.Size() < largeRequestBytes
+	it.Urgent = (!q.Kind.Adds() || isErasure(ctx)) && q.Kind != request.AskRecover && it.Size() < largeRequestBytes
 	again := q.Kind.Reads() && q.Kind != request.AskSay || request.Moderates(q) || q.Key != "" || q.DryRun
 	for sent := false; ; {
 		r, err := via().Query(ctx, it, q.Kind == request.AskRead)

@@ -100,7 +100,7 @@ func (n *Node) incarnationLoop() {
 
 // Connect adds a session to a room owned by any node, and returns once the session has joined. The
 // socket may receive messages before Connect returns. Connect blocks while Redis is unavailable. If
-// ctx ends first, the session leaves.
+// ctx ends first, the session leaves. A hidden session waits for space in Redis, as a write does.
 //
 // It returns a context error, [room.ErrFull], [ErrOverloaded], [ErrLeft], or another error if the
 // room cannot be loaded. If the session had to end before it joined, the error has a method
@@ -114,13 +114,18 @@ func (n *Node) Connect(ctx context.Context, roomID string, o room.ConnectOptions
 	if err := n.current.Load().archiver.CheckSafe(ctx); err != nil {
 		return nil, err
 	}
+	release, err := n.claimSpaceToJoin(ctx, roomID, o.ID)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
 	return n.current.Load().edge.Connect(ctx, roomID, o)
 }
 
 // Sessions lists a room's sessions on all nodes, sorted by id. The error is a context error,
 // [ErrLeft], [ErrOverloaded] or [ErrNoAnswer].
 func (n *Node) Sessions(ctx context.Context, roomID string) ([]room.SessionInfo, error) {
-	r, err := n.current.Load().edge.UrgentQuery(ctx, replog.Item{Kind: replog.ItemSessions, Room: roomID})
+	r, err := n.querySessions(ctx, replog.Item{Kind: replog.ItemSessions, Room: roomID})
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +169,7 @@ func (n *Node) Disconnect(ctx context.Context, roomID, session string, c protoco
 }
 
 func (n *Node) change(ctx context.Context, it replog.Item) error {
-	r, err := n.current.Load().edge.UrgentQuery(ctx, it)
+	r, err := n.querySessions(ctx, it)
 	if err == nil && !r.Found {
 		err = driver.NoSession(it.Session)
 	}

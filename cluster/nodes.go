@@ -11,15 +11,15 @@ import (
 func (i *incarnation) about() gossip.About {
 	return gossip.About{
 		Rooms: i.stats.owner.Rooms.Sum(), Partitions: i.ownership.Partitions(), Version: i.config.Version,
-		NoKeys: i.lacksKeys(), Scarce: i.isScarce(),
+		NoKeys: i.lacksKeys(), Scarce: i.isScarce(), Wanted: i.Headroom.Wanted(),
 	}
 }
 
 // isScarce reports whether edges should request admission before they make this node load a room.
 func (i *incarnation) isScarce() bool { return i.config.Budget.Excess() > 0 }
 
-// countAnnouncer gossips a node's room and partition counts when they change significantly, whether it has keys, and whether
-// its memory is scarce.
+// countAnnouncer gossips a node's room and partition counts when they change significantly, whether it has keys, whether
+// its memory is scarce, and how much space it waits for in Redis.
 type countAnnouncer struct {
 	inc *incarnation
 	at  time.Time
@@ -29,8 +29,9 @@ func newCountAnnouncer(i *incarnation) *countAnnouncer { return &countAnnouncer{
 
 func (c *countAnnouncer) announce() {
 	now, shown := c.inc.about(), c.inc.gossip.Advertised()
-	changed := now.Partitions != shown.Partitions || now.NoKeys != shown.NoKeys || now.Scarce != shown.Scarce || isSignificantChange(now.Rooms, shown.Rooms)
-	urgent := now.Scarce && !shown.Scarce
+	changed := now.Partitions != shown.Partitions || now.NoKeys != shown.NoKeys || now.Scarce != shown.Scarce ||
+		now.Wanted != shown.Wanted || isSignificantChange(now.Rooms, shown.Rooms)
+	urgent := now.Scarce && !shown.Scarce || now.Wanted > shown.Wanted
 	if !changed || time.Since(c.at) < minAnnounceInterval && !urgent {
 		return
 	}

@@ -42,8 +42,8 @@ func (m *Membership) encode(s State, requested room.NodeState, sockets int64) []
 			return b
 		case len(all.About.Version) > shortVersion:
 			all.About.Version = all.About.Version[:shortVersion]
-		case all.NoKeys || all.Scarce: // Join has checked that the rest fits
-			all.NoKeys, all.Scarce = false, false
+		case all.NoKeys || all.Scarce || all.Wanted != 0: // Join has checked that the rest fits
+			all.NoKeys, all.Scarce, all.Wanted = false, false, 0
 		default:
 			return b
 		}

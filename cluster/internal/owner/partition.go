@@ -11,6 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
 )
 
@@ -254,7 +255,7 @@ func (p *partition) apply(e *logEntry, b *replog.Batch) (left bool) {
 		kind := b.Items[k].Kind
 		left = left || kind == replog.ItemLeave || kind == replog.ItemDisconnect || kind == replog.ItemEdgeGone
 		if name := b.Items[k].Room; name != "" && kind != replog.ItemPeek { // refused joins must not delay eviction
-			if kind == replog.ItemJoin {
+			if kind == replog.ItemJoin && !engine.IsBackend(b.Items[k].Session) {
 				p.archive.Joined(name)
 			}
 			p.rooms.use(name, now)

@@ -10,6 +10,8 @@ type claims struct {
 	running   int64          // for the requests that have no answer yet
 	unsaved   []unsavedClaim // for the checkpoints of answered requests
 	refusedAt time.Time
+	largest   int64 // of the refused claims
+	largestAt time.Time
 }
 
 type unsavedClaim struct {
@@ -40,6 +42,36 @@ func (c *claims) addUnsaved(bytes int64, until time.Time) {
 // isRefusing reports whether a request waits for space. A large one may do so while Redis is far from full.
 func (c *claims) isRefusing() bool { return time.Since(c.refusedAt) < pollInterval }
 
+func (c *claims) refuse(bytes int64) {
+	c.refusedAt = time.Now()
+	if bytes >= c.wanted() {
+		c.largest, c.largestAt = bytes, c.refusedAt
+	}
+}
+
+// wanted returns the largest claim that waits.
+func (c *claims) wanted() int64 {
+	if time.Since(c.largestAt) >= pollInterval {
+		return 0
+	}
+	return c.largest
+}
+
+// Wanted returns the largest claim that waits on this node, if that needs more than a Redis has free when it stops being short.
+// The other nodes have to learn of it, or their idle rooms would stay.
+func (h *Headroom) Wanted() (bytes int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, s := range h.servers {
+		s.mu.Lock()
+		if wanted := s.claims.wanted(); wanted > closed.bytes(s.max)-short.bytes(s.max) {
+			bytes = max(bytes, wanted)
+		}
+		s.mu.Unlock()
+	}
+	return bytes
+}
+
 // Claim sets memory aside for a backend's request that appends some bytes, and makes an owner store others. It fails if
 // that would leave too little for clients. The caller must call release once the request is answered. The memory for its
 // checkpoint then stays claimed for saveTime.
@@ -49,7 +81,7 @@ func (s *Server) Claim(appended, stored int64, saveTime time.Duration) (release 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.exceedsLocked(closed, s.claims.total()+bytes) {
-		s.claims.refusedAt = time.Now()
+		s.claims.refuse(bytes)
 		return nil, false
 	}
 	s.claims.running += bytes * nodes

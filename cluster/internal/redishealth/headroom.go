@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -26,6 +27,8 @@ type HeadroomConfig struct {
 	Journal   *journal.Journal
 	// Nodes returns the number of nodes that append.
 	Nodes func() int
+	// WantedAnywhere returns the largest [Headroom.Wanted] among the nodes.
+	WantedAnywhere func() int64
 	// FreeSpace is called repeatedly while a Redis is full.
 	FreeSpace func()
 	// Restore is called when a Redis that could evict keys no longer can. There is no way to know
@@ -41,7 +44,8 @@ type HeadroomConfig struct {
 // Headroom watches each Redis to which this node appends. It is safe for concurrent use.
 type Headroom struct {
 	HeadroomConfig
-	pollNow chan struct{}
+	pollNow        chan struct{}
+	wantedAnywhere atomic.Int64 // as of the last poll
 
 	mu      sync.Mutex         // acquired before any lock of a Server
 	servers map[string]*Server // by address in a Redis Cluster; otherwise the only key is ""
@@ -96,6 +100,7 @@ func (h *Headroom) PollSoon() { flow.Wake(h.pollNow) }
 func (h *Headroom) Run(ctx context.Context) {
 	for {
 		h.pollAll(ctx)
+		h.wantedAnywhere.Store(h.WantedAnywhere())
 		interval := pollInterval
 		if len(h.Full()) > 0 {
 			h.FreeSpace()

@@ -88,7 +88,7 @@ const copies = 2
 func (s *Server) Short() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.exceedsLocked(short, 0) || s.claims.isRefusing()
+	return s.exceedsLocked(short, 0) || s.exceedsLocked(closed, s.h.wantedAnywhere.Load()) || s.claims.isRefusing()
 }
 
 // Scarce reports whether Redis would have no space, after more appended bytes, for data that edits do not need: new rooms,
