@@ -40,16 +40,18 @@ export interface MigrationResult extends MigrationProgress {
 const maxFailures = 1000
 /** How often a room is read again because somebody has edited what was being migrated. */
 const maxConflicts = 10
+/** How often a call may get 503, each time after the client's own retries. A room that cannot be loaded always does. */
+const maxRefusals = 15
 
 const hasStatus = (error: unknown, status: number): error is WeftError => error instanceof WeftError && error.status === status
 
-/** Repeats a call for as long as the server asks for that, as while idle rooms make space in Redis. */
+/** Repeats a call while the server asks for that, as while idle rooms make space in Redis. */
 async function untilAdmitted<T>(attempt: () => Promise<T>, { signal }: CallOptions): Promise<T> {
-  for (;;) {
+  for (let refusals = 1; ; refusals++) {
     try {
       return await attempt()
     } catch (error) {
-      if (!hasStatus(error, 503) || error.retryAfter === 0) throw error
+      if (!hasStatus(error, 503) || error.retryAfter === 0 || refusals === maxRefusals) throw error
       await backOff(0, error.retryAfter, signal)
     }
   }

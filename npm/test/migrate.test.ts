@@ -96,6 +96,12 @@ await test("a server that is short of space is asked again, beyond the client's 
   await assert.rejects(migrateRooms(weft, { components, signal: stop.signal }), { name: 'AbortError' })
 })
 
+await test('a room that is always refused fails in the end', async (t) => {
+  const { weft, hooks } = await start(t, { plan: { 'a/node': old(1) } })
+  hooks.intercept = (method) => (method === 'PATCH' ? new Response('{}', { status: 503, headers: { 'Retry-After': '0.1' } }) : undefined)
+  assert.equal((await migrateRooms(weft, { components })).failed, 1)
+})
+
 await test('a room that fails is reported and left alone, and a large one takes several changes', async (t) => {
   const large = Object.fromEntries(Array.from({ length: 2500 }, (_, n) => [`n${n}/node`, old(n)]))
   const broken = { 'a/node': old(1), 'b/node': old('wide') }
