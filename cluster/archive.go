@@ -17,6 +17,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
@@ -99,10 +100,16 @@ func (n *Node) readCold(ctx context.Context, id string, q *request.Request) (*re
 	}
 	var s *room.Snapshot
 	var err error
-	if q.Kind == request.AskSay || q.Kind == request.AskBans && q.Whole { // see [driver.Host.Standing]
+	switch {
+	case q.Kind == request.AskSay || q.Kind == request.AskBans && q.Whole: // see [driver.Host.Standing]
 		s, err = n.outlineOf(ctx, id, requested)
-	} else {
+	case q.Kind == request.AskRestore || q.Kind == request.AskRevert: // see [Node.reserve]
 		s, err = n.fetchCold(ctx, id)
+	default:
+		s, err = n.fetchCold(cost.Reading(ctx, 0), id)
+	}
+	if cost.IsRefusal(err) {
+		return nil, err
 	}
 	if err != nil {
 		return nil, archiveUnreadError(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/edge"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
@@ -34,7 +35,7 @@ const largeRequestBytes = 16 << 10
 
 func (n *Node) host() driver.Host {
 	return driver.Host{
-		Ask: n.request, Limits: n.config.Limits.Limits, Storage: n.config.archive, Salvager: salvager{n}, Rules: n.config.Rules, Journal: n.config.Journal,
+		Ask: n.request, Reserve: n.reserve, Resident: n.resident, Limits: n.config.Limits.Limits, Storage: n.config.archive, Salvager: salvager{n}, Rules: n.config.Rules, Journal: n.config.Journal,
 		Files: n.files(), Archive: n.archiveNow, Load: &n.stats.load, Memory: &n.stats.memory, EvictIdle: n.stats.memory.NoteShortage,
 		Requests: &n.requests, Peers: peers{n}, Findings: n.findings,
 	}
@@ -80,6 +81,9 @@ func (n *Node) request(ctx context.Context, id string, q *request.Request) (*req
 // edge that via returns at that time.
 func sendRequest(ctx context.Context, via func() *edge.Edge, id string, q *request.Request) (*request.Answer, error) {
 	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), MayCreateRoom: q.Begins()}
+	if len(q.Text) > largeRequestBytes {
+		q.Text = it.Text[len(it.Text)-len(q.Text):] // one copy stays while the owner works, which may be this node
+	}
 	it.Urgent = (!q.Kind.Adds() || isErasure(ctx)) && q.Kind != request.AskRecover && it.Size() < largeRequestBytes
 	again := q.Kind.Reads() && q.Kind != request.AskSay || request.Moderates(q) || q.Key != "" || q.DryRun
 	for sent := false; ; {
@@ -97,6 +101,9 @@ func sendRequest(ctx context.Context, via func() *edge.Edge, id string, q *reque
 		case !r.Found:
 			return nil, errNotAnswered
 		case r.Document != nil:
+			if err := cost.ReserveParse(ctx, r.Document); err != nil {
+				return nil, err
+			}
 			s, err := room.ParseSnapshot(r.Document)
 			return &request.Answer{Snapshot: s}, err
 		}

@@ -20,7 +20,7 @@ var layers = []string{
 	"internal/engine/ enginetest meta patch",
 	"internal/engine/ value",
 	"internal/engine/ document",
-	"internal/engine/ clientview policy resync reword undo",
+	"internal/engine/ clientview policy resync reword undo internal/ cost",
 	"internal/engine/request",
 	"internal/engine/output",
 	"internal/engine internal/search",

@@ -19,7 +19,7 @@ type driven = driver.Driven
 
 func (m *Manager) host() driver.Host {
 	return driver.Host{
-		Ask: m.doRequest, Limits: m.config.Limits.Limits, Storage: m.config.Storage, Rules: m.config.Rules, Journal: m.config.Journal, CPU: m.cpu,
+		Ask: m.doRequest, Reserve: reserveWork, Resident: m.resident, Limits: m.config.Limits.Limits, Storage: m.config.Storage, Rules: m.config.Rules, Journal: m.config.Journal, CPU: m.cpu,
 		Files: cmp.Or(filestore.Of(m.config.separateFiles), filestore.Of(m.config.Storage)), Archive: m.Flush, Unfit: m.wal.configErr,
 		Requests: &m.requests, Memory: &m.memory, EvictIdle: func() { m.expediteEvictions() }, SaveSoon: m.expediteSaves,
 	}
@@ -79,7 +79,12 @@ func (r *Room) doRequestLocked(q *request.Request) *request.Answer {
 	if r.answer == nil { // the engine panicked
 		return &request.Answer{Refused: request.RoomFailed}
 	}
-	return r.answer
+	a := r.answer
+	if q.Kind.Adds() {
+		r.answer = nil
+		engine.DropResults(r.state)
+	}
+	return a
 }
 
 // Info implements [Host].

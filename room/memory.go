@@ -5,8 +5,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
@@ -117,6 +119,7 @@ func (l *loadMemory) reserve(ctx context.Context, c *Config, size int) error {
 		switch {
 		case verdict == driver.Granted:
 			return nil
+		case verdict == driver.Full && c.Budget.Recheck(): // it may only be garbage
 		case verdict == driver.Full:
 			return l.refuse(c)
 		case !wait.Wait(ctx):
@@ -144,6 +147,22 @@ func (l *loadMemory) confirm(c *Config, s *Snapshot) error {
 func (l *loadMemory) refuse(c *Config) error {
 	l.manager.memory.NoteRefusal(c.Logger, l.room)
 	return ErrNoMemory
+}
+
+// reserveWork implements [driver.Host.Reserve]. The reservation is the request's current step, and ends with that.
+func reserveWork(ctx context.Context, _ string, q *request.Request, work int) (release func(bool), err error) {
+	return func(bool) {}, cost.Reserve(ctx, cap(q.Text), work)
+}
+
+// resident implements [driver.Host.Resident].
+func (m *Manager) resident(id string) int {
+	r, ok := m.Existing(id)
+	if !ok {
+		return 0
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.weight.Total()
 }
 
 // idleRooms is the result of the latest search for rooms without sessions.

@@ -11,6 +11,7 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/room/budget"
 )
 
 // Storage persists rooms. Its methods are safe for concurrent use; calls for the same room are
@@ -196,6 +197,9 @@ func (s *saver) save(ctx context.Context, slots *flow.Limit, leaving bool) error
 		return err
 	}
 	defer slots.Release(job)
+	if _, readsBack := r.config.Storage.(Archive); leaving && readsBack {
+		defer r.config.Budget.Yield(ctx, budget.LoadedSize(size, r.config.Limits.MaxDocumentBytes))()
+	}
 	if err := s.busy.Acquire(ctx); err != nil {
 		return err
 	}

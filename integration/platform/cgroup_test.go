@@ -50,6 +50,20 @@ func memoryParent(mount, memberships string) (dir string, isV2 bool, err error) 
 // cgroup, and then replaces itself with its arguments.
 func limitMemory(t *testing.T, bytes int) (launcher []string) {
 	t.Helper()
+	launcher, err := tryLimitMemory(t, bytes)
+	if err != nil {
+		stop := t.Skipf
+		if program.InCI() {
+			stop = t.Fatalf
+		}
+		stop("a memory limit needs Linux and root: %v", err)
+	}
+	return launcher
+}
+
+// tryLimitMemory is like limitMemory, but returns an error if no cgroup can be created.
+func tryLimitMemory(t *testing.T, bytes int) (launcher []string, err error) {
+	t.Helper()
 	memberships, err := os.ReadFile("/proc/self/cgroup")
 	var dir string
 	var isV2 bool
@@ -60,11 +74,7 @@ func limitMemory(t *testing.T, bytes int) (launcher []string) {
 		dir, err = os.MkdirTemp(dir, "weft-test-")
 	}
 	if err != nil {
-		stop := t.Skipf
-		if program.InCI() {
-			stop = t.Fatalf
-		}
-		stop("a memory limit needs Linux and root: %v", err)
+		return nil, err
 	}
 	t.Cleanup(func() { poll.Until(t, "the cgroup to be removed", func() bool { return os.Remove(dir) == nil }) })
 	limit, swap, noSwap := "memory.limit_in_bytes", "memory.memsw.limit_in_bytes", bytes
@@ -75,7 +85,7 @@ func limitMemory(t *testing.T, bytes int) (launcher []string) {
 	if _, err := os.Stat(filepath.Join(dir, swap)); !errors.Is(err, fs.ErrNotExist) { // the kernel counts swap
 		must(t, os.WriteFile(filepath.Join(dir, swap), fmt.Append(nil, noSwap), 0o600))
 	}
-	return []string{"sh", "-c", `echo $$ >"$0" && exec "$@"`, filepath.Join(dir, "cgroup.procs")}
+	return []string{"sh", "-c", `echo $$ >"$0" && exec "$@"`, filepath.Join(dir, "cgroup.procs")}, nil
 }
 
 // A machine has the memory controller in only one version.

@@ -6,14 +6,15 @@ import (
 	"github.com/weftsync/weft/room/budget"
 )
 
-// Check runs an archive's check of a room's history within the memory budget; see room.Archive.
+// Check runs an archive's check of a room's history; see room.Archive. Checks are samples that nothing depends on, so one
+// for which there is no memory is left out.
 func Check(ctx context.Context, check func(context.Context, func(bytes int) error), b *budget.Budget, maxDocumentBytes int) {
-	claim := b.Claim(budget.Loading)
-	defer claim.Free()
-	check(ctx, func(bytes int) error {
-		if !claim.Grow(ctx.Done(), 2*budget.LoadedSize(bytes, maxDocumentBytes)) {
-			return ctx.Err()
-		}
-		return nil
+	var release func()
+	check(ctx, func(bytes int) (err error) {
+		release, err = b.TryReserve(0, 2*budget.LoadedSize(bytes, maxDocumentBytes))
+		return err
 	})
+	if release != nil {
+		release()
+	}
 }

@@ -28,6 +28,11 @@ type Host struct {
 	// Ask sends a request to a room. If the room refuses it, Ask returns both the answer and its Err.
 	Ask    func(ctx context.Context, room string, r *request.Request) (*request.Answer, error)
 	Limits protocol.Limits
+	// Reserve waits until a room that has just been loaded has the given bytes to carry out an API request. It returns
+	// the errors of budget.Budget.Reserve. Otherwise the caller must call release, with whether the room has answered.
+	Reserve func(ctx context.Context, room string, r *request.Request, work int) (release func(answered bool), err error)
+	// Resident returns the bytes that a room takes in this process, without loading it.
+	Resident func(room string) int
 	// Storage may be a [Salvager].
 	Storage any
 	// Salvager takes the place of Storage for salvaging, unless it is nil.
@@ -98,10 +103,15 @@ func (h Host) send(ctx context.Context, room string, r *request.Request) (*reque
 			return nil, err
 		}
 	}
+	release, err := h.admit(ctx, room, r)
+	if err != nil {
+		return nil, err
+	}
 	a, err := h.Ask(ctx, room, r)
 	if errors.Is(err, request.ErrDamaged) {
 		a, err = h.salvageAndRetry(ctx, room, r, err)
 	}
+	release(a != nil || ctx.Err() == nil)
 	if err == nil {
 		listRepairs(ctx, repaired, a)
 	}
@@ -128,6 +138,9 @@ func (h Host) Document(ctx context.Context, room string, keys []string) (*docume
 
 // Write changes a document.
 func (h Host) Write(ctx context.Context, room string, w request.Write) (timestamp int64, err error) {
+	if err := h.reserveWrite(ctx, w.Patches); err != nil {
+		return 0, err
+	}
 	r, err := request.NewWrite(w, h.Limits)
 	a, err := h.sendIfValid(ctx, room, r, err)
 	if to, ok := ctx.Value(missingKey{}).(*meta.Positions); ok {
@@ -145,6 +158,9 @@ func (h Host) Say(ctx context.Context, room string, event json.RawMessage) error
 
 // Create creates a room.
 func (h Host) Create(ctx context.Context, room string, s *document.Snapshot) (meta.Info, error) {
+	if err := reserveText(ctx, s); err != nil {
+		return meta.Info{}, err
+	}
 	r, err := request.NewCreate(s)
 	a, err := h.sendIfValid(ctx, room, r, err)
 	return a.Info, err
@@ -160,6 +176,9 @@ func (h Host) Delete(ctx context.Context, room string, closedFor time.Duration) 
 
 // CreateGuarded is Create with a guard.
 func (h Host) CreateGuarded(ctx context.Context, room string, s *document.Snapshot, g request.Guard) (meta.Info, error) {
+	if err := reserveText(ctx, s); err != nil {
+		return meta.Info{}, err
+	}
 	r, err := request.NewGuardedCreate(s, g)
 	if err != nil {
 		return meta.Info{}, err
@@ -177,6 +196,9 @@ func (h Host) DeleteGuarded(ctx context.Context, room string, closedFor time.Dur
 
 // Restore puts a room back to an earlier document.
 func (h Host) Restore(ctx context.Context, room string, to request.Restore) (meta.Restored, error) {
+	if err := ReserveRestore(ctx, 0, to); err != nil {
+		return meta.Restored{}, err
+	}
 	r, err := request.NewRestore(to)
 	if err != nil {
 		return meta.Restored{}, err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
@@ -65,15 +66,25 @@ func (h Host) applyRules(ctx context.Context, room string, r *request.Request, s
 	switch kind := r.Kind.Unguarded(); {
 	case len(text) == 0 || r.Cures:
 	case kind == request.AskWrite:
-		found, refuses = policy.InspectPatches(text, set), true
+		found, err = h.inspectWrite(ctx, room, text, set)
+		refuses = true
 	case kind == request.AskRevert:
+		if err := cost.Reserve(ctx, cap(text), cost.OfPatches(text).Parsed()+2*len(text)); err != nil {
+			return nil, err
+		}
 		text, found = policy.SanitizePlan(text, set)
 	case kind == request.AskCreate || kind == request.AskRestore:
+		if err := cost.ReserveParse(ctx, text); err != nil {
+			return nil, err
+		}
 		s, bad := document.ParseSnapshot(text)
 		if bad != nil {
 			break // the room refuses it
 		}
-		repair := policy.NewRepair(s, set, r.Keys == nil && !r.OnlyDeleted)
+		repair, noMemory := NewRepair(ctx, cap(text), s, set, r.Keys == nil && !r.OnlyDeleted)
+		if noMemory != nil {
+			return nil, noMemory
+		}
 		found, refuses = repair.Found, kind == request.AskCreate && ctx.Value(repairsKey{}) == nil
 		if refuses {
 			found = append(found, policy.MissingVersions(s, set)...)
@@ -127,7 +138,10 @@ func (h Host) Check(ctx context.Context, room string, repair bool) (c Checked, e
 		if s, err = h.Document(ctx, room, nil); err != nil {
 			return c, err
 		}
-		r := policy.NewRepair(s, set, true)
+		var r *policy.Repair
+		if r, err = NewRepair(ctx, 0, s, set, true); err != nil {
+			return c, err
+		}
 		c = Checked{Timestamp: s.Timestamp()}
 		if c.Add(r.Found, 0); !repair || r.Found == nil {
 			return c, nil

@@ -62,6 +62,13 @@ func Describe(s *State, id string, now int64) (info SessionInfo, ok bool) {
 // the slice.
 func (s *State) Changes() []document.Change { return s.doc.Journal.Changes() }
 
+// DropResults lets go of the last event's effects and changes, which its driver has handled. After a restore they are
+// twice the size of the document, and an idle room would keep them until its next event.
+func DropResults(s *State) {
+	clear(s.out.Effects)
+	clear(s.doc.Journal.Changes())
+}
+
 // Violations returns the violations that the last event has had, and its author if there are any.
 func Violations(s *State) (author string, found []rules.Violation) { return s.violator, s.violations }
 

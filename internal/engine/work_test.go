@@ -29,7 +29,9 @@ func TestTooMuchWorkIsRolledBack(t *testing.T) {
 			if len(l.Patches) == 0 {
 				l = &m.Presence
 			}
-			l.Patches[0][0].Fields[0].Delta.Runs = make([]protocol.Run, runs)
+			if delta := l.Patches[0][0].Fields[0].Delta; delta != nil {
+				delta.Runs = make([]protocol.Run, runs)
+			}
 			l.Raw = append(bytes.Repeat([]byte(" "), runs*len("[0,[]],")), l.Raw...)
 			return s.Apply(Event{Kind: Received, Session: "s", Message: m})[0].Close
 		}

@@ -82,7 +82,7 @@ func (s *Set) leaveOutOfEntry(p *protocol.ComponentPatch, found []Violation) (re
 		} else {
 			result.correctsComponent = true // only that removes the field from the page
 		}
-		f.IsDelta = false
+		f.Delta = nil
 		if v.Rule == HTML && string(v.replacement) != `""` {
 			f.Value = v.replacement
 		} else {

@@ -27,7 +27,7 @@ func repairEntry(p *protocol.ComponentPatch, found []Violation) {
 			removed = append(removed, v.fieldIndex)
 		case replaceValue:
 			p.Fields[v.fieldIndex].Value = v.replacement
-			p.Fields[v.fieldIndex].IsDelta = false
+			p.Fields[v.fieldIndex].Delta = nil
 		}
 	}
 	removeFields(p, removed)

@@ -12,7 +12,7 @@ import (
 
 // check returns the rule that a field's value breaks, or "".
 func (d *Def) check(f *protocol.Field) (rule string) {
-	if !f.IsDelta {
+	if f.Delta == nil {
 		return d.checkValue(f.Value, d.maxLen())
 	}
 	e := d.element() // a delta changes some elements of a list of numbers

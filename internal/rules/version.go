@@ -104,6 +104,28 @@ func (s *Set) RequireVersions(l *protocol.List, found []Violation) []Violation {
 	return found
 }
 
+// RequireSingletonVersions is [Set.RequireVersion] for each update that is a backend's first entry for a singleton. It creates
+// the singleton if the room lacks that, and only then does its violation count.
+func (s *Set) RequireSingletonVersions(l *protocol.List) (found []Violation) {
+	seen := map[string]bool{} // of the schema's singletons
+	for _, patch := range l.Patches {
+		for i := range patch {
+			p := &patch[i]
+			if string(entityOf(p.Key)) != singletonEntity || p.Exists == protocol.Deletes || seen[string(p.Key)] {
+				continue
+			}
+			if p.Exists == protocol.Updates && len(p.Fields) == 0 || s.components[string(p.Key[len(singletonEntity)+1:])] == nil {
+				continue
+			}
+			seen[string(p.Key)] = true
+			if p.Exists == protocol.Updates {
+				found = s.RequireVersion(p, found)
+			}
+		}
+	}
+	return found
+}
+
 func isVersion(f protocol.Field) bool { return string(f.Name) == versionName }
 
 // bindsOlderVersions reports whether a value must fit d although its component has an older version. A page migrates such

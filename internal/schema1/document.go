@@ -83,7 +83,7 @@ func (d *document) mayOutgrow(l *protocol.List, limit int) bool {
 	size := int64(d.size) + 4*int64(len(l.Raw))
 	for _, p := range slices.Concat(l.Patches...) {
 		for _, f := range p.Fields {
-			if f.IsDelta {
+			if f.Delta != nil {
 				size += int64(len("null,")) * int64(f.Delta.Len)
 			}
 		}
@@ -120,8 +120,8 @@ func (d *document) patch(c *component, p *protocol.ComponentPatch, timestamp int
 		f.timestamp, f.stamped = timestamp, true
 		switch {
 		case deletes && string(given.Name) != existsName:
-		case given.IsDelta:
-			d.set(f, f.value.with(&given.Delta))
+		case given.Delta != nil:
+			d.set(f, f.value.with(given.Delta))
 		default:
 			d.set(f, plain(given.Value))
 		}

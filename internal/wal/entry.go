@@ -38,6 +38,12 @@ func (e *entry) isReplayable() bool {
 
 // appendTo appends the body of the entry's record.
 func (e *entry) appendTo(b []byte) []byte {
+	const small = 512 // the numbers and the names
+	size := small + len(e.metadata) + len(e.snapshot)
+	for i := range e.changes {
+		size += small + len(e.changes[i].Flips) + len(e.changes[i].Patches)
+	}
+	b = slices.Grow(b, size) // a whole document must not be copied again for what follows it
 	b = varint.Append(b, e.before, e.after, e.keyCount, e.receipt.Tab, e.receipt.Number)
 	b = varint.AppendText(b, e.metadata)
 	b = varint.AppendText(b, e.snapshot)

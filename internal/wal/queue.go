@@ -72,7 +72,11 @@ func (l *Log) batchLocked(data []byte) (b *batch) {
 		b = &batch{segment: l.current, offset: l.current.size, upto: l.seq - 1, began: time.Now()}
 		l.batches = append(l.batches, b)
 	}
-	b.data = append(b.data, data...)
+	if len(b.data) == 0 && len(data) > maxReusedBuffer { // nobody reuses such a record, so it needs no copy
+		b.data = slices.Clip(data)
+	} else {
+		b.data = append(b.data, data...)
+	}
 	l.current.size += int64(len(data))
 	l.size += int64(len(data))
 	return b

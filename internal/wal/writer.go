@@ -67,7 +67,7 @@ func (w *Writer) addMetadata(e *entry, d *document.Document, withSnapshot bool) 
 	s := d.Snapshot()
 	e.setMetadata(s, w.loggedKeys)
 	if withSnapshot {
-		e.snapshot = document.AppendJSON(nil, s)
+		e.snapshot, _ = s.MarshalJSON() // it cannot fail
 	}
 	w.metadataVersion = new(d.ExtrasVersion())
 	w.loggedKeys = d.Record().Writes

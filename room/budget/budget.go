@@ -9,6 +9,9 @@
 //		return // done was closed before memory was available
 //	}
 //
+// A claim that is alone is granted at any size, or a stored room could stop opening. Work that may be refused, as an
+// API request may, uses [Budget.Reserve] instead.
+//
 // Small allocations need no claim. Like everything else, they show up in the heap size, which
 // [Budget.Look] samples.
 //
@@ -59,6 +62,8 @@ type Budget struct {
 	limit int64
 	pools [Kinds]pool
 
+	reserved reservations
+
 	kept      [Kinds]atomic.Int64
 	pending   atomic.Int64 // kept, but not allocated yet
 	live      atomic.Int64 // live bytes as of the last GC
@@ -66,6 +71,9 @@ type Budget struct {
 	collected atomic.Uint64
 	sampling  sync.Mutex  // held to update the three above
 	unseen    atomic.Bool // Look has yet to report a cycle
+
+	rechecking  sync.Mutex
+	nextRecheck time.Time // guarded by rechecking
 }
 
 // New returns a budget of limit bytes. If limit is not positive it returns nil, which has no limit.
@@ -74,6 +82,7 @@ func New(limit int64) *Budget {
 		return nil
 	}
 	b := &Budget{limit: limit}
+	b.reserved.turn = make(chan struct{}, 1)
 	for what := range b.pools {
 		b.pools[what].share = limit / shares[what]
 	}

@@ -3,6 +3,7 @@ package budget
 import (
 	"runtime"
 	"runtime/metrics"
+	"time"
 )
 
 // Thresholds for live memory, in percent of the limit. Above scarcePercent, slow consumers should be
@@ -53,6 +54,24 @@ func (b *Budget) Collect() {
 	b.counted.Store(max(before, b.counted.Load())) // a cycle keeps what was live when it began
 }
 
+// Recheck is [Budget.Collect] for a caller that is about to refuse something, and reports whether it has collected. After
+// a large request, the last GC may have seen memory that is long free, and an idle process starts no other. Rechecks take
+// at most a tenth of the time.
+func (b *Budget) Recheck() bool {
+	const minInterval, timeShare = 500 * time.Millisecond, 10
+	if b == nil || b.collected.Load() == 0 || !b.rechecking.TryLock() {
+		return false
+	}
+	defer b.rechecking.Unlock()
+	began := time.Now()
+	if began.Before(b.nextRecheck) {
+		return false
+	}
+	b.Collect()
+	b.nextRecheck = began.Add(max(minInterval, timeShare*time.Since(began)))
+	return true
+}
+
 func (b *Budget) totalKept() (n int64) {
 	for what := range b.kept {
 		n += b.kept[what].Load()
@@ -91,6 +110,11 @@ func (b *Budget) Lacks(n int) int64 { return b.shortfall(n, fullPercent) }
 
 // Spares is like Fits for work that no client is waiting on. It leaves headroom for new clients.
 func (b *Budget) Spares(n int) bool { return b.shortfall(n, scarcePercent) == 0 }
+
+// CouldSpare reports whether [Budget.Spares] would hold in an idle process, for a request that itself holds some bytes.
+func (b *Budget) CouldSpare(held, n int) bool {
+	return b == nil || b.idle()+int64(held)+min(int64(n), b.limit/4) <= b.limit/100*scarcePercent
+}
 
 func (b *Budget) shortfall(n int, percent int64) int64 {
 	if b == nil {

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/request"
@@ -96,10 +97,12 @@ type task struct {
 	*History
 	room  string
 	claim *budget.Claim
+	held  int // bytes of earlier results that the call keeps; see [cost.Reserve]
 }
 
 // begin must be followed by [task.end] unless there is an error.
 func (h *History) begin(ctx context.Context, room string) (*task, error) {
+	cost.Release(ctx)
 	return &task{History: h, room: room, claim: h.config.Budget.Claim(budget.Loading).For(room)}, h.working.Acquire(ctx)
 }
 
@@ -110,6 +113,7 @@ func (t *task) end() {
 
 func (t *task) reserve(ctx context.Context, copies int) func(bytes int) error {
 	return func(bytes int) error {
+		cost.Release(ctx)
 		if t.claim.Free(); !t.claim.Grow(ctx.Done(), copies*budget.LoadedSize(bytes, t.config.MaxDocumentBytes)) {
 			return ctx.Err()
 		}
@@ -171,12 +175,16 @@ func (h *History) Changes(ctx context.Context, room string, since, until Moment)
 			return Difference{}, err
 		}
 	}
+	t.held = document.ResidentMemoryOf(from)
 	to, err := t.documentForRead(ctx, o, until, 2)
 	switch {
 	case err != nil:
 		return Difference{}, err
 	case to.Timestamp() < from.Timestamp():
 		return Difference{}, ErrBackwards
+	}
+	if err := cost.Reserve(ctx, t.held+document.ResidentMemoryOf(to), differenceMemory(from, to)); err != nil {
+		return Difference{}, err
 	}
 	d := Difference{Since: from.Timestamp(), Until: to.Timestamp(), Patches: to.Since(from)}
 	if d.Since != 0 {
@@ -186,6 +194,15 @@ func (h *History) Changes(ctx context.Context, room string, since, until Moment)
 		d.UntilTime = PointOf(to).Time
 	}
 	return d, nil
+}
+
+// differenceMemory estimates what [document.Snapshot.Since] takes, whose text grows by copying.
+func differenceMemory(from, to *Snapshot) int {
+	const perKey = 250
+	if to.Follows(from.Timestamp()) {
+		return 2 * document.DiffSize(to, float64(from.Timestamp()))
+	}
+	return 2*to.Size() + perKey*(from.Len()+to.Len())
 }
 
 // UnreadError means that the archive failed, or that one of its objects is damaged.
@@ -200,7 +217,7 @@ func (e *UnreadError) Is(target error) bool {
 
 // wrapUnread wraps an error of the record in an [UnreadError], unless it is one of the record's documented errors.
 func wrapUnread(err error) error {
-	if _, gone := errors.AsType[*GoneError](err); err == nil || gone ||
+	if _, gone := errors.AsType[*GoneError](err); err == nil || gone || cost.IsRefusal(err) ||
 		errors.Is(err, request.ErrNoRoom) || errors.Is(err, ErrNoVersion) || errors.Is(err, ErrManyVersions) {
 		return err
 	}

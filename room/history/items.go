@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
@@ -86,7 +87,7 @@ func (h *History) List(ctx context.Context, room string, q Query) (Page, error) 
 	defer t.end()
 	limit, read := cmp.Or(max(0, q.Limit), 100), 0
 	entities := entityCounter{task: t, outline: o}
-	for s, err := range h.config.Record.Stretches(ctx, room, Scan{Span: q.Span, Before: at.before}) {
+	for s, err := range h.config.Record.Stretches(cost.Reading(ctx, 0), room, Scan{Span: q.Span, Before: at.before}) {
 		if err != nil {
 			return page, wrapUnread(err)
 		}
@@ -97,6 +98,9 @@ func (h *History) List(ctx context.Context, room string, q Query) (Page, error) 
 		}
 		at.upto, read = cmp.Or(at.upto, last), read+s.Bytes
 		s.Changes = s.Changes[:max(0, min(last, at.upto)-s.First+1)]
+		if err := affordTouched(ctx, s); err != nil {
+			return page, err
+		}
 		steps, err := q.steps(s)
 		if err != nil {
 			return page, wrapUnread(err)

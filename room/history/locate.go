@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 )
 
@@ -44,6 +45,7 @@ func (t *task) document(ctx context.Context, o Outline, at Moment, copies int) (
 	} else if o.unstored {
 		return nil, ErrNoVersion
 	}
+	ctx = cost.Reading(ctx, t.held)
 	s, err := t.config.Record.DocumentAt(ctx, t.room, at, t.reserve(ctx, copies))
 	if _, gone := errors.AsType[*GoneError](err); err == nil || gone {
 		if v := o.nearer(at, s); v != "" {

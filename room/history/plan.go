@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
@@ -37,6 +38,8 @@ type planner struct {
 	deletion *Change // of the room, if that is the last change so far
 	behind   bool    // undo has missed changes
 	reserved int     // the size for which the task has memory
+	stretch  int     // bytes of the changes that are being processed
+	spare    int     // what is left of the API request's reservation; see [planner.afford]
 
 	// The author's changes up to the timestamp blind cannot be undone, because the state before them is unknown.
 	unknownUpto int64
@@ -64,10 +67,19 @@ func (h *History) plan(ctx context.Context, room string, span Span, authors []Au
 	if err != nil {
 		return plan{}, err
 	}
+	if err := p.affordPlan(ctx); err != nil {
+		return plan{}, err
+	}
 	text, skipped := p.undo.Plan()
 	unknown, past, absent := p.unknown, p.past, p.absent
 	if earlier := p.repeats(); earlier != nil && string(text) != undo.EmptyPlan {
+		kept := len(text) + len(earlier.Patches)
+		cost.Hold(ctx, kept)
+		defer cost.Hold(ctx, -kept)
 		if p, err = t.replay(ctx, o, span, authors, Timestamp(earlier.Before)); err != nil {
+			return plan{}, err
+		}
+		if err := p.afford(ctx, cost.OfPatches(earlier.Patches).Replay()); err != nil {
 			return plan{}, err
 		}
 		if left, done := p.undo.DoneBy(earlier); done {
@@ -84,9 +96,10 @@ func (t *task) replay(ctx context.Context, o Outline, span Span, authors []Autho
 	if len(authors) > 1 {
 		p.absent = slices.Clone(authors)
 	}
-	if !o.unstored {
+	if t.held = 0; !o.unstored {
 		err = p.scan(ctx, upto)
 	}
+	p.stretch = 0
 	if err == nil && p.begun && p.behind {
 		err = p.jump(ctx, upto, false)
 	}
@@ -113,10 +126,11 @@ func (p *planner) repeats() *Change {
 // scan processes the changes from the start of the span.
 func (p *planner) scan(ctx context.Context, upto Moment) error {
 	first := true
-	for s, err := range p.config.Record.Stretches(ctx, p.room, Scan{Span: Span{From: p.From}, Forward: true}) {
+	for s, err := range p.config.Record.Stretches(cost.Reading(ctx, 0), p.room, Scan{Span: Span{From: p.From}, Forward: true}) {
 		if err != nil {
 			return wrapUnread(err)
 		}
+		p.stretch, p.spare = s.Bytes, 0 // the read has replaced the reservation
 		if first {
 			if err := p.checkRetained(ctx, s); err != nil {
 				return err
@@ -181,6 +195,11 @@ func (p *planner) applyFirst(ctx context.Context, changes []Change) error {
 		}
 	}
 	p.note(c, authors)
+	if cost.Applies(ctx) && (!p.behind || p.selects(c)) {
+		if err := p.afford(ctx, cost.OfPatches(c.Patches).Follow()); err != nil {
+			return err
+		}
+	}
 	var err error
 	if p.behind && authors || p.selects(c) && !authors {
 		var touched map[string]meta.Touch
@@ -263,6 +282,9 @@ func (p *planner) jump(ctx context.Context, to Moment, authors bool) error {
 
 // resumeFrom continues from a document that the task has just read.
 func (p *planner) resumeFrom(ctx context.Context, s *Snapshot, authors bool) error {
+	if err := p.affordJump(ctx, s, authors); err != nil {
+		return err
+	}
 	p.undo.Jump(s, authors)
 	p.behind, p.reserved = false, 0
 	return p.grow(ctx)
@@ -279,7 +301,7 @@ func (p *planner) grow(ctx context.Context) error {
 		return request.ErrTooLarge
 	}
 	if size := document + earlier; size > p.reserved {
-		p.reserved = size + size/4
+		p.reserved, p.spare = size+size/4, 0
 		return p.reserve(ctx, planCopies)(p.reserved)
 	}
 	return ctx.Err()

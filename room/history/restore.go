@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
@@ -64,9 +65,11 @@ func (h *History) restoreRequest(ctx context.Context, room string, r Restore) (*
 	if err != nil {
 		return nil, err
 	}
-	q, err := request.NewRestore(request.Restore{
-		Document: s, Keys: r.Keys, OnlyDeleted: r.OnlyDeleted, DryRun: r.DryRun, Client: r.Client, If: r.If, Key: r.Key, Body: r.Body,
-	})
+	to := request.Restore{Document: s, Keys: r.Keys, OnlyDeleted: r.OnlyDeleted, DryRun: r.DryRun, Client: r.Client, If: r.If, Key: r.Key, Body: r.Body}
+	if err := driver.ReserveRestore(ctx, document.ResidentMemoryOf(s), to); err != nil {
+		return nil, err
+	}
+	q, err := request.NewRestore(to)
 	if err == nil {
 		q.Past = &request.Past{From: s.Timestamp(), Time: document.ChangedAt(s), Revives: true}
 	}

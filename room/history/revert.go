@@ -99,7 +99,9 @@ func (h *History) RevertAuthors(ctx context.Context, room string, r Revert, auth
 	if err != nil {
 		return Reverted{}, err
 	}
-	done, skipped, err := h.replace(ctx, room, request.NewRevert(p.text, p.past, r.Client, r.DryRun, request.Guard{If: r.If, Key: r.Key, Body: r.Body}))
+	q := request.NewRevert(p.text, p.past, r.Client, r.DryRun, request.Guard{If: r.If, Key: r.Key, Body: r.Body})
+	p.text = nil // the host may replace the request's text with a copy
+	done, skipped, err := h.replace(ctx, room, q)
 	if err != nil {
 		return Reverted{}, err
 	}

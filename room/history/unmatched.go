@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/near"
@@ -83,9 +84,12 @@ func (t *task) eachChange(ctx context.Context, o Outline, span Span, visit func(
 		return true, nil
 	}
 	read := 0
-	for s, err := range t.config.Record.Stretches(ctx, t.room, Scan{Span: span}) {
+	for s, err := range t.config.Record.Stretches(cost.Reading(ctx, 0), t.room, Scan{Span: span}) {
 		if err != nil || read >= searchBytes {
 			return false, wrapUnread(err)
+		}
+		if err := affordTouched(ctx, s); err != nil {
+			return false, err
 		}
 		read += s.Bytes
 		for i := range s.Changes {

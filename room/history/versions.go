@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/weftsync/weft/internal/cost"
 )
 
 // Version is a named state of a room. It is kept until it is deleted, or the room is erased.
@@ -49,7 +51,7 @@ func (h *History) SaveVersion(ctx context.Context, room, name string, at Moment)
 			at = Moment{Version: o.Versions[i].ID} // nothing else may be left of that state
 		}
 	}
-	v, err := h.config.Record.Pin(ctx, room, name, at, t.reserve(ctx, 1))
+	v, err := h.config.Record.Pin(cost.Reading(ctx, 0), room, name, at, t.reserve(ctx, 1))
 	return v, wrapUnread(err)
 }
 

@@ -143,8 +143,8 @@ func checkField(t *testing.T, f Field) {
 		_ = json.Unmarshal(members["__buf"], &n) // absent, or beyond float64: not 1
 		isDelta = reflect.DeepEqual(n, 1.0)
 	}
-	if isDelta != f.IsDelta {
-		t.Fatalf("%s is a delta: %v", f.Value, f.IsDelta)
+	if isDelta != (f.Delta != nil) {
+		t.Fatalf("%s is a delta: %v", f.Value, f.Delta != nil)
 	}
 	if !isDelta {
 		return

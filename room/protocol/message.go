@@ -96,9 +96,8 @@ type Field struct {
 	Name []byte
 	// Value is the value as received.
 	Value []byte
-	// IsDelta is true if Value is a buffer delta. Delta then holds its parsed form.
-	IsDelta bool
-	Delta   Delta
+	// Delta is the parsed form of Value if that is a buffer delta, and otherwise nil.
+	Delta *Delta
 }
 
 // Delta describes how to derive a new array from the old one: truncate or zero-fill it to Len, then

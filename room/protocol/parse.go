@@ -21,6 +21,9 @@ type Parser struct {
 	msg    Message
 	kept   int // total capacity of all lists in msg, in elements
 
+	deltas  []Delta // that the fields of msg point to
+	scratch []Field // see exactComponent
+
 	violation *Violation // the first violation in the current member
 	member    string
 	index     int // of the patch within the list
@@ -40,6 +43,9 @@ func NewParser(limits Limits) *Parser {
 // validation is left to the socket.
 var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
+// forget drops the lists that were kept for the next message.
+func (p *Parser) forget() { p.msg, p.deltas, p.scratch, p.kept = Message{}, nil, nil, 0 }
+
 // Parse reads one message. The message and everything it points to are valid until the next call,
 // as long as data is not modified. Any error is a [*Violation]. Input that the protocol ignores is
 // not an error and yields a message of kind [Ignored].
@@ -48,8 +54,9 @@ func (p *Parser) Parse(data []byte) (*Message, error) {
 	p.rd = *bytes.NewBuffer(data)
 	p.dec.Reset(&p.rd, lenient...)
 	if p.kept > maxRetained {
-		p.msg, p.kept = Message{}, 0
+		p.forget()
 	}
+	p.deltas = p.deltas[:0]
 	m := &p.msg
 	m.Kind, m.ID, m.Token = Ignored, nil, ""
 	m.LastTimestamp, m.ProtocolVersion = math.NaN(), math.NaN()

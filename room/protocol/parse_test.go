@@ -35,7 +35,7 @@ func TestParsePatch(t *testing.T) {
 	if f := c.Fields[1]; string(f.Name) != `"x"` || string(f.Value) != "1.50" {
 		t.Errorf("field %s = %s", f.Name, f.Value)
 	}
-	if f := c.Fields[2]; string(f.Value) != `{"k":[1]}` || f.IsDelta {
+	if f := c.Fields[2]; string(f.Value) != `{"k":[1]}` || f.Delta != nil {
 		t.Errorf("field %s = %s", f.Name, f.Value)
 	}
 	if p := m.Presence.Patches[0][0]; p.Exists != Deletes {
@@ -62,7 +62,7 @@ func TestParseReconnect(t *testing.T) {
 func TestParseDelta(t *testing.T) {
 	m := parse(t, `{"documentPatches":[{"s/Stroke":{"points":{"runs":[[2,[7,"a",[1]]],[-1,[0]],[1.5,[9]],[4,[]]],"len":5,"__buf":1.0}}}],"type":"patch"}`)
 	f := m.Document.Patches[0][0].Fields[0]
-	if !f.IsDelta || f.Delta.Len != 5 || len(f.Delta.Runs) != 4 || m.Document.Deltas != 1 || m.Document.Growth != 5 {
+	if f.Delta == nil || f.Delta.Len != 5 || len(f.Delta.Runs) != 4 || m.Document.Deltas != 1 || m.Document.Growth != 5 {
 		t.Fatalf("%+v", f)
 	}
 	if r := f.Delta.Runs[0]; r.Offset != 2 || len(r.Values) != 3 || string(r.Values[2]) != "[1]" {
@@ -74,7 +74,7 @@ func TestParseDelta(t *testing.T) {
 	// The same members mean nothing unless __buf is 1.
 	m = parse(t, `{"type":"patch","documentPatches":[{"k":{"a":{"__buf":2,"len":-1,"runs":5},"b":{"len":"x"},"c":{"__buf":"1"}}}]}`)
 	for _, f := range m.Document.Patches[0][0].Fields {
-		if f.IsDelta {
+		if f.Delta != nil {
 			t.Errorf("%s is a delta", f.Name)
 		}
 	}
@@ -172,7 +172,7 @@ func TestParserKeepsNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f := m.Document.Patches[0][0].Fields[0]; f.IsDelta || m.ID != nil || m.Document.Deltas != 0 || m.Document.Growth != 0 || len(f.Delta.Runs) != 0 {
+	if f := m.Document.Patches[0][0].Fields[0]; f.Delta != nil || m.ID != nil || m.Document.Deltas != 0 || m.Document.Growth != 0 {
 		t.Errorf("%+v id %s", f, m.ID)
 	}
 }

@@ -3,6 +3,7 @@ package protocol
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/weftsync/weft/internal/pieces"
 )
@@ -58,11 +59,34 @@ func (p *Parser) patch(l *List, patch *ComponentPatches) error {
 			*patch, c = extend(p, *patch)
 		}
 		c.Key, c.Exists, c.Fields = key, Updates, c.Fields[:0]
+		if p.kept > maxRetained && cap(c.Fields) == 0 {
+			return p.exactComponent(l, c)
+		}
 		return p.component(l, c)
 	})
 	p.key = nil
 	return err
 }
+
+// exactComponent is [Parser.component] for a large message, whose lists are not reused. Spare capacity would be a
+// third of its memory, and growing each list would make as much garbage again.
+func (p *Parser) exactComponent(l *List, c *ComponentPatch) error {
+	c.Fields = p.scratch
+	err := p.component(l, c)
+	read := c.Fields
+	if p.scratch = nil; len(read) > maxScratch {
+		return err
+	}
+	c.Fields = slices.Clone(read)
+	if len(read) == 0 {
+		c.Fields = nil
+	}
+	p.scratch = read[:0]
+	return err
+}
+
+// maxScratch is the most fields that [Parser.exactComponent] copies.
+const maxScratch = 256
 
 const existsName = `"_exists"`
 
@@ -80,7 +104,7 @@ func (p *Parser) component(l *List, c *ComponentPatch) error {
 		} else {
 			c.Fields, f = extend(p, c.Fields)
 		}
-		f.Name, f.IsDelta, f.Delta.Len, f.Delta.Runs = name, false, 0, f.Delta.Runs[:0]
+		f.Name, f.Delta = name, nil
 		if p.dec.PeekKind() == '{' {
 			err = p.object(f)
 		} else {
@@ -89,7 +113,7 @@ func (p *Parser) component(l *List, c *ComponentPatch) error {
 		if err != nil {
 			return err
 		}
-		if f.IsDelta {
+		if f.Delta != nil {
 			l.Deltas++
 			l.Growth += f.Delta.Len
 		}
@@ -114,6 +138,8 @@ func (p *Parser) object(f *Field) error {
 	var lenFault, runsFault *Violation
 	marked, hasLen, hasRuns := false, false, false
 	end := int(p.dec.InputOffset())
+	p.deltas, f.Delta = extend(p, p.deltas)
+	f.Delta.Len, f.Delta.Runs = 0, f.Delta.Runs[:0]
 	err := p.each(func(name []byte) (err error) {
 		p.violation = nil
 		switch string(name) {
@@ -139,9 +165,10 @@ func (p *Parser) object(f *Field) error {
 		return err
 	}
 	f.Value = valueAfter(p.data, end, int(p.dec.InputOffset()))
-	f.IsDelta = marked
 	switch {
-	case !marked || p.violation != nil:
+	case !marked:
+		p.deltas, f.Delta = p.deltas[:len(p.deltas)-1], nil
+	case p.violation != nil:
 	case !hasLen:
 		p.addViolation(member(f.Name, ".len"), "is missing")
 	case !hasRuns:

@@ -15,7 +15,7 @@ const maxPinned = 4 << 10
 // Done releases the last message, except for buffers that are worth reusing.
 func (p *Parser) Done() {
 	if p.kept > maxRetained || len(p.data) > maxPinned {
-		p.msg, p.kept = Message{}, 0
+		p.forget()
 	}
 	p.data, p.violation, p.key = nil, nil, nil
 	p.rd = bytes.Buffer{}

@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
@@ -35,6 +36,8 @@ const (
 	// processShare is the API's share of the process's memory, as a divisor. At most half of that
 	// share is in use.
 	processShare = 2
+	// bodyShare limits one body to 1/bodyShare of the process's memory. A longer one could not be parsed and applied.
+	bodyShare = 4
 )
 
 func newBodies(l room.Limits, process *budget.Budget) *bodies {
@@ -53,6 +56,7 @@ func grow(x *exchange, claim *budget.Claim, size int64) error {
 	if size <= smallBody {
 		return nil
 	}
+	cost.Release(x.r.Context())
 	ctx, cancel := context.WithTimeout(x.r.Context(), operationTimeout)
 	defer cancel()
 	if !claim.Grow(ctx.Done(), int(size)) {
@@ -68,7 +72,16 @@ func (b *bodies) read(x *exchange, upper int64) (text []byte, free func(), err e
 		return x.body, func() {}, nil
 	}
 	claim := b.budget.Claim(budget.Reading).For(x.caller.ID())
-	sent, err := receive(x, claim, upper)
+	limit := b.process.Limit()
+	fitting := min(upper, max(smallBody, cmp.Or(limit/bodyShare, upper)))
+	sent, err := receive(x, claim, fitting)
+	if errors.As(err, new(*http.MaxBytesError)) && fitting < upper && x.r.ContentLength <= upper {
+		err = &budget.TooLargeError{Limit: limit}
+	}
+	if err == nil {
+		cost.Hold(x.r.Context(), cap(sent))
+		err = x.reserve(len(sent) * 3 / 2) // if it is UTF-16
+	}
 	if err != nil {
 		return nil, claim.Free, err
 	}
@@ -108,16 +121,21 @@ func receive(x *exchange, claim *budget.Claim, upper int64) (text []byte, err er
 		inflated, err = gzip.NewReader(wire)
 		body, size = http.MaxBytesReader(x.w, inflated, upper), -1
 	}
+	if size < 0 {
+		size = upper
+	}
 	for err == nil {
 		if len(text) == cap(text) {
 			more := max(int64(len(text)), 4<<10)
-			if size >= 0 {
-				more = min(more, size-int64(len(text))+1) // one extra byte to detect EOF
-			}
+			more = min(more, size-int64(len(text))+1) // one extra byte to detect EOF
 			if err = grow(x, claim, more); err != nil {
 				return nil, err
 			}
+			if err = cost.Reserve(x.r.Context(), len(text), len(text)+int(more)); err != nil {
+				return nil, err
+			}
 			text = pieces.Grow(text, int(more))
+			cost.Release(x.r.Context()) // the rest may take long to arrive
 		}
 		n := 0
 		n, err = body.Read(text[len(text):min(cap(text), len(text)+piece)])

@@ -15,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
@@ -94,7 +95,7 @@ func (a *api) getChanges(x *exchange) error {
 	if streams {
 		return a.streamChanges(x, since, info)
 	}
-	free, err := a.bodies.reserve(x, budget.Sending, int64(info.Bytes)) // an upper bound
+	free, err := a.reserveDiff(x, since, info)
 	defer free()
 	if err != nil {
 		return err
@@ -105,6 +106,22 @@ func (a *api) getChanges(x *exchange) error {
 	}
 	x.sendChanges(history.Difference{Since: since, Until: timestamp, Patches: []byte(patches)})
 	return nil
+}
+
+// reserveDiff waits for the memory of the changes since a timestamp. Only the room knows their size, unless they are none
+// or the whole document. The memory is held until free is called, even on error.
+func (a *api) reserveDiff(x *exchange, since int64, of room.Info) (free func(), err error) {
+	if since == of.Timestamp {
+		return func() {}, nil
+	}
+	sent, err := a.bodies.reserve(x, budget.Sending, int64(of.Bytes)) // an upper bound
+	if err == nil && since <= 0 {
+		err = x.reserve(of.Bytes)
+	}
+	return func() {
+		sent()
+		cost.Release(x.r.Context())
+	}, err
 }
 
 // sendChanges writes a [Changes].
@@ -162,11 +179,8 @@ func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 	if x.beginStream() {
 		return nil
 	}
-	ctx, size := x.r.Context(), int64(info.Bytes)
-	if since == info.Timestamp {
-		size = 0
-	}
-	free, err := a.bodies.reserve(x, budget.Sending, size)
+	ctx := x.r.Context()
+	free, err := a.reserveDiff(x, since, info)
 	defer func() { free() }()
 	if err != nil {
 		return err

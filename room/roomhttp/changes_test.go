@@ -204,11 +204,12 @@ func TestFollowersConnectAndDisconnect(t *testing.T) {
 // A follower that falls behind is closed instead of missing frames.
 func TestSlowFollower(t *testing.T) {
 	f := &follower{wake: make(chan struct{}, 1)}
-	f.Send(protocol.NewFrame(make([]byte, 2*maxBehind))) // a single message may be any size
+	f.Send(protocol.NewFrame(make([]byte, 2*maxBehind))) // one message may be any size
+	f.Send(protocol.NewFrame(make([]byte, maxBehind)))
 	f.Send(protocol.NewFrame(make([]byte, 1)))
 	f.Send(protocol.NewFrame(make([]byte, 1)))
 	frames, closed := f.take()
-	if len(frames) != 1 || closed == nil || *closed != protocol.CloseSlowConsumer {
+	if len(frames) != 2 || closed == nil || *closed != protocol.CloseSlowConsumer {
 		t.Errorf("%d frames, closed %v", len(frames), closed)
 	}
 }

@@ -142,22 +142,14 @@ func (a *api) document(x *exchange, of room.Info, keys ...string) (s *room.Snaps
 		free, err = a.bodies.reserve(x, budget.Sending, int64(s.Size()))
 		return s, free, err
 	}
-	if free, err = a.bodies.reserve(x, budget.Sending, int64(of.Bytes)); err == nil {
+	free, err = a.bodies.reserve(x, budget.Sending, int64(of.Bytes))
+	if err == nil && a.driven.Peers != nil { // a single node shares the room's memory
+		err = x.reserve(2 * of.Bytes)
+	}
+	if err == nil {
 		s, err = a.config.Host.Document(x.r.Context(), of.ID)
 	}
 	return s, free, err
-}
-
-// fits returns an error if there is not enough memory to keep size more bytes. Small sizes are
-// accepted as long as new clients are.
-func (a *api) fits(size int) error {
-	if b := a.config.Budget; b.Spares(size) || size <= shortBody && !b.Full() {
-		return nil
-	}
-	if host, _ := driver.HostOf(a.config.Host); host.EvictIdle != nil {
-		host.EvictIdle() // for the caller's next try
-	}
-	return problem(http.StatusServiceUnavailable, "this node has no memory left for something of that size; try again later")
 }
 
 func (a *api) patchDocument(x *exchange) error {
@@ -176,7 +168,7 @@ func (a *api) patchDocument(x *exchange) error {
 	}
 	if mediaType(x.r) == jsonPatch {
 		var steps []Step
-		steps, err = parseSteps(text)
+		steps, err = readSteps(x, text)
 		write = func() (int64, error) { return a.writeSteps(x, w, steps) }
 	} else {
 		err = readChange(text, &w)
@@ -250,6 +242,9 @@ func (a *api) attempt(x *exchange, steps []Step, keys []string, must *int64) (no
 	if s.Size() > maxPatched {
 		return 0, nil, tooLarge
 	}
+	if err := x.reserve(s.Size()); err != nil {
+		return 0, nil, err
+	}
 	snapshot, err := s.MarshalJSON()
 	if err != nil {
 		return 0, nil, err
@@ -261,7 +256,7 @@ func (a *api) attempt(x *exchange, steps []Step, keys []string, must *int64) (no
 	done, err := a.bodies.reserve(x, budget.Handling, 2*int64(weight))
 	defer done()
 	if err == nil {
-		patches, err = patchesOf(steps, snapshot)
+		patches, err = patchesWithin(x.r.Context(), steps, snapshot)
 	}
 	return s.Timestamp(), patches, err
 }

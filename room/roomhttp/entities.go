@@ -11,6 +11,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/rules"
@@ -145,7 +146,9 @@ func (a *api) find(x *exchange, q *search.Query, at history.Moment) (found []sea
 			size += c.TextSize()
 		}
 	}
-	free, err = a.bodies.reserve(x, budget.Sending, int64(size))
+	if free, err = a.bodies.reserve(x, budget.Sending, int64(size)); err == nil {
+		err = cost.Reserve(x.r.Context(), size, 2*size) // the answer grows by copying
+	}
 	return found, s.Timestamp(), free, err
 }
 

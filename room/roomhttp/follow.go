@@ -22,14 +22,15 @@ type follower struct {
 	session room.Session
 	wake    chan struct{} // signals new frames or a close
 
-	mu     sync.Mutex
-	queue  []protocol.Frame
-	bytes  int
-	closed *protocol.Close
+	mu      sync.Mutex
+	queue   []protocol.Frame
+	bytes   int
+	largest int // of the queued frames
+	closed  *protocol.Close
 }
 
-// maxBehind is how many bytes may be queued for a slow reader, except as a single message. The
-// reader can reconnect and resume.
+// maxBehind is how many bytes may be queued for a slow reader, besides the largest message, which may be a whole
+// document. The reader can reconnect and resume.
 const maxBehind = 8 << 20
 
 // follow joins a room and requests the changes after since. The caller must leave the session.
@@ -61,11 +62,11 @@ func (f *follower) Send(frame protocol.Frame) {
 	switch {
 	case f.closed != nil:
 		return
-	case len(f.queue) > 0 && f.bytes+frame.Len() > maxBehind:
+	case f.bytes+frame.Len()-max(f.largest, frame.Len()) > maxBehind:
 		f.closed = &protocol.CloseSlowConsumer
 	default:
 		f.queue = append(f.queue, frame)
-		f.bytes += frame.Len()
+		f.bytes, f.largest = f.bytes+frame.Len(), max(f.largest, frame.Len())
 	}
 	flow.Wake(f.wake)
 }
@@ -85,7 +86,7 @@ func (f *follower) take() ([]protocol.Frame, *protocol.Close) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	queue := f.queue
-	f.queue, f.bytes = nil, 0
+	f.queue, f.bytes, f.largest = nil, 0, 0
 	return queue, f.closed
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/weftsync/weft/internal/cost"
 )
 
 // A JSON Patch (RFC 6902) is applied to the current state of the components it refers to, and the
@@ -22,10 +24,14 @@ type patching struct {
 	removed map[string]bool            // keys of components that were removed, and may have been added again
 	copied  int
 	moved   int
+
+	reserve func(bytes int) error // is called before a value is copied
+	refusal error                 // of reserve
 }
 
-// patchesOf applies steps to a snapshot's JSON and returns the equivalent list of document patches.
-func patchesOf(steps []Step, snapshot []byte) ([]byte, error) {
+// patchesOf applies steps to a snapshot's JSON and returns the equivalent list of document patches. It calls
+// reserve with the memory of each value that a step is about to copy.
+func patchesOf(steps []Step, snapshot []byte, reserve func(bytes int) error) ([]byte, error) {
 	var states [2]object // two copies, since values are changed in place
 	for i := range states {
 		all, err := decode(snapshot)
@@ -36,12 +42,16 @@ func patchesOf(steps []Step, snapshot []byte) ([]byte, error) {
 		states[i], _ = root["state"].(object)
 	}
 	before := states[0]
-	p := &patching{state: states[1], touched: map[string]map[string]bool{}, removed: map[string]bool{}}
+	p := &patching{state: states[1], touched: map[string]map[string]bool{}, removed: map[string]bool{}, reserve: reserve}
 	if p.state == nil {
 		p.state = object{}
 	}
 	for i := range steps {
-		if err := p.apply(&steps[i]); err != nil {
+		err := p.apply(&steps[i])
+		if p.refusal != nil {
+			return nil, p.refusal
+		}
+		if err != nil {
 			err.Detail = fmt.Sprintf("/%d: %s", i, err.Detail)
 			return nil, err
 		}
@@ -117,6 +127,9 @@ func (p *patching) apply(s *Step) *Problem {
 		found, ok := p.get(s.from)
 		if !ok {
 			return noSuch(*s.From)
+		}
+		if p.refusal = p.reserve(memoryOf(found)); p.refusal != nil {
+			return nil
 		}
 		if value = p.clone(found); p.copied > maxCopied {
 			return problem(http.StatusRequestEntityTooLarge, "this copies too much; send it in parts")
@@ -297,6 +310,25 @@ func (p *patching) remove(path []string, said string) *Problem {
 	}
 	p.touch(key, path[1])
 	return nil
+}
+
+// memoryOf estimates what a copy of a value takes, with its text in the result.
+func memoryOf(value any) int {
+	n := cost.PerValue
+	switch value := value.(type) {
+	case object:
+		n += cost.PerObject
+		for name, v := range value {
+			n += cost.PerName + 3*len(name) + memoryOf(v)
+		}
+	case []any:
+		for _, v := range value {
+			n += memoryOf(v)
+		}
+	case jsontext.Value:
+		n += 3 * len(value)
+	}
+	return n
 }
 
 // clone copies a value, and counts what it costs.

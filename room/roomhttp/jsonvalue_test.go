@@ -45,7 +45,7 @@ func TestJSONPatchBoundsComparisons(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = patchesOf(steps, snapshot)
+		_, err = patchesOf(steps, snapshot, func(int) error { return nil })
 		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "too much") {
 			t.Errorf("%d operations: %v", n, err)
 		}

@@ -32,6 +32,7 @@ func TestBackendMustNameTheVersionOfWhatItCreates(t *testing.T) {
 	for _, a := range []*answer{
 		x.do("PATCH", doc, unversionedPatch),
 		x.do("PATCH", doc, `{"documentPatches":[{"SINGLETON/Page":{"_exists":true}}]}`),
+		x.do("PATCH", doc, `{"documentPatches":[{"SINGLETON/Page":{"width":900}}]}`), // which creates it
 		x.do("PATCH", doc, `[{"op":"add","path":"/a~1N","value":{"width":900}}]`, "Content-Type", jsonPatch),
 		x.do("PUT", "/v1/rooms/s", unversionedRoom),
 		x.do("PUT", "/v1/rooms/s", `{"timestamp":1,"state":{"a/N":{"width":900}}}`),
@@ -46,6 +47,7 @@ func TestBackendMustNameTheVersionOfWhatItCreates(t *testing.T) {
 		t.Error("a refused write has changed the room")
 	}
 	x.do("PATCH", doc, `{"documentPatches":[{"a/N":{"_exists":true,"_version":null},"b/N":{"_exists":true,"_version":"mm"},"c/Plain":{"_exists":true}}]}`).is(200, `"*"`)
+	x.do("PATCH", doc, `{"documentPatches":[{"SINGLETON/Page":{"_version":"mm","width":2}},{"SINGLETON/Page":{"width":3}}]}`).is(200, `"*"`)
 	x.do("PATCH", doc, `{"documentPatches":[{"a/N":{"_exists":false},"b/N":{"width":1},"SINGLETON/Page":{"width":1}}]}`).is(200, `"*"`)
 	startMigrated(t, true).do("PATCH", doc, unversionedPatch).is(200, `"*"`)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/inflight"
 	"github.com/weftsync/weft/internal/rules"
@@ -108,6 +109,12 @@ func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
 		x.r = x.r.WithContext(ctx)
 		x.timer = time.AfterFunc(operationTimeout, cancel)
 		defer x.timer.Stop()
+	}
+	if o.mayLackMemory() {
+		ctx, end := a.beginClaim(x)
+		defer end()
+		x.r = x.r.WithContext(ctx)
+		noted.beforeBody = func() { cost.Release(ctx) } // a slow reader must not keep others waiting
 	}
 	err := a.allow(x)
 	if err == nil && !tracked.Admitted && o.writes() { // the rooms are about to close, which would leave its outcome unknown
@@ -292,6 +299,8 @@ type statusWriter struct {
 	http.ResponseWriter
 	status int
 	pace   pace
+
+	beforeBody func() // may be nil
 }
 
 func (n *statusWriter) WriteHeader(status int) {
@@ -304,6 +313,9 @@ func (n *statusWriter) WriteHeader(status int) {
 func (n *statusWriter) Write(b []byte) (written int, err error) {
 	if n.status == 0 {
 		n.status = http.StatusOK
+	}
+	if n.beforeBody != nil {
+		n.beforeBody()
 	}
 	for begun := false; err == nil && (len(b) > 0 || !begun); begun = true {
 		_ = http.NewResponseController(n.ResponseWriter).SetWriteDeadline(n.pace.deadline()) // not every server supports deadlines

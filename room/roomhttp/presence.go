@@ -9,6 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -79,7 +80,11 @@ func (a *api) putPresence(x *exchange) error {
 		return err
 	}
 	if weight := protocol.Weight(patches); weight > shortBody { // like small edits, cursors pass even when memory is short
-		if err := a.fits(weight); err != nil {
+		shape := cost.OfPatches(patches)
+		if err := x.reserve(max(shape.Write(), shape.Inspect())); err != nil {
+			return err
+		}
+		if err := a.fits(x, 0, weight); err != nil {
 			return err
 		}
 	}

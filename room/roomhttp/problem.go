@@ -124,6 +124,9 @@ func (a *api) problemOf(err error) (p *Problem) {
 	if errors.As(err, &p) {
 		return p
 	}
+	if p = a.memoryProblem(err); p != nil {
+		return p
+	}
 	var long *http.MaxBytesError
 	if errors.As(err, &long) {
 		return problem(http.StatusRequestEntityTooLarge, "the body is limited to %d bytes; send it in parts", long.Limit)

@@ -68,6 +68,9 @@ func (a *api) restoreRoom(x *exchange) error {
 	if err != nil {
 		return err
 	}
+	if err := a.reserveRestore(x, text); err != nil {
+		return err
+	}
 	var r room.Restore
 	r.Key, r.Body = x.idempotency(text)
 	at, err := readRestore(text, &r)
@@ -75,9 +78,7 @@ func (a *api) restoreRoom(x *exchange) error {
 		return err
 	}
 	x.dryRun = r.DryRun
-	if err := a.fits(len(text)); err != nil {
-		return err
-	}
+	x.hold(r.Document)
 	unmatched := a.unmatchedKeys(x, at, r)
 	x.enableRepair()
 	var done room.Restored

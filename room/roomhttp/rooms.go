@@ -11,6 +11,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )
@@ -154,14 +155,14 @@ func (a *api) createRoom(x *exchange) error {
 	if err != nil {
 		return err
 	}
+	if err := a.reserveDocument(x, text); err != nil {
+		return err
+	}
 	var snapshot *room.Snapshot
 	if len(text) > 0 {
 		if snapshot, err = readDocument(text, "state", "timestamp"); err != nil {
 			return err
 		}
-	}
-	if err := a.fits(len(text)); err != nil {
-		return err
 	}
 	var g room.Guard
 	g.Key, g.Body = x.idempotency(text)
@@ -170,6 +171,11 @@ func (a *api) createRoom(x *exchange) error {
 
 // create creates a room and sends the response.
 func (a *api) create(x *exchange, id string, s *room.Snapshot, g room.Guard, at *Point) error {
+	isCopy := id != x.room
+	isShared := isCopy && at == nil && a.driven.Peers == nil // with the original room
+	if !isShared && (isCopy || g.Key != "") {                // otherwise the document is dropped once it is text again
+		x.hold(s)
+	}
 	info, err := a.createOnce(x, id, s, g)
 	if errors.Is(err, errUnguarded) { // a repeat then gets 409, and overwrites nothing
 		info, err = a.config.Host.Create(x.r.Context(), id, s)
@@ -281,7 +287,7 @@ func (a *api) copyRoom(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	if err := a.fits(info.Bytes); err != nil {
+	if err := a.fits(x, 0, info.Bytes); err != nil {
 		return err
 	}
 	snapshot, free, err := a.document(x, info)
@@ -316,7 +322,7 @@ func (a *api) copyAt(x *exchange, at history.Moment, c conditions, to string, g 
 	snapshot, free, err := a.documentAt(x, at)
 	defer free()
 	if err == nil {
-		err = a.fits(snapshot.Size())
+		err = a.fits(x, document.ResidentMemoryOf(snapshot), snapshot.Size())
 	}
 	if err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/budget"
@@ -152,6 +151,9 @@ func (a *api) previewRepair(x *exchange) error {
 	if err != nil {
 		return err
 	}
+	if err := a.reserveDocument(x, text); err != nil {
+		return err
+	}
 	s, err := readDocument(text, "state", "timestamp")
 	if err != nil {
 		return err
@@ -160,11 +162,12 @@ func (a *api) previewRepair(x *exchange) error {
 	if set == nil {
 		return driver.ErrNoRules
 	}
-	if err := a.fits(len(text)); err != nil {
+	r, err := driver.NewRepair(x.r.Context(), 0, s, set, true)
+	if err != nil {
 		return err
 	}
 	var answer preview[*document.Snapshot]
-	if r := policy.NewRepair(s, set, true); r.Found != nil {
+	if r.Found != nil {
 		var found rules.List
 		found.Add(r.Found, 0)
 		answer.Document, answer.Repairs = r.Snapshot(), shownRepairs(&found)

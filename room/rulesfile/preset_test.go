@@ -57,7 +57,7 @@ func TestSchemaKeepsThePresetsGuards(t *testing.T) {
 			t.Errorf("%s leaves %s", component, summary(set))
 		}
 		for fields, want := range map[string]int{c.refused: 1, c.accepted: 0} {
-			if found := policy.InspectPatches([]byte(`[{"e/`+c.name+`":{"_exists":true,`+fields+`}}]`), set); len(found) != want {
+			if found, _ := policy.InspectPatches([]byte(`[{"e/`+c.name+`":{"_exists":true,`+fields+`}}]`), set); len(found) != want {
 				t.Errorf("with %s, %s has %d violations, want %d", component, fields, len(found), want)
 			}
 		}
@@ -99,7 +99,7 @@ func TestRepairsUseNoDefaultThatBreaksAGuard(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		found := policy.InspectPatches([]byte(`[{"e/`+c.name+`":{"`+c.field+`":true}}]`), set)
+		found, _ := policy.InspectPatches([]byte(`[{"e/`+c.name+`":{"`+c.field+`":true}}]`), set)
 		if len(found) != 1 || string(found[0].Example) != c.want || len(set.Warnings) != c.warnings {
 			t.Errorf("%s gives %+v and the warnings %q, want the value %s", c.definition, found, set.Warnings, c.want)
 		}

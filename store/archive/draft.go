@@ -183,5 +183,6 @@ func (d *draft) storeAll(ctx context.Context, a *Archive, id string) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
+	clear(d.uploads) // the writer keeps the draft's head, which must not keep their content
 	return a.store.SwapHead(ctx, id, &d.Head)
 }

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/store/archive/internal/format"
@@ -38,8 +39,17 @@ func (a *Archive) Outline(ctx context.Context, id string) (o history.Outline, er
 	return o, err
 }
 
-// readAheadRuns is how many runs of changes a scan reads ahead.
-const readAheadRuns = 5
+// A scan reads ahead by readAheadRuns runs of changes, or by readAheadBytes. A single run may hold a whole document.
+const readAheadRuns, readAheadBytes = 5, 8 << 20
+
+// readAhead returns the first runs, at least one, and their size.
+func readAhead(runs []format.Segment) (some []format.Segment, bytes int) {
+	n := 0
+	for ; n < min(len(runs), readAheadRuns) && (n == 0 || bytes+int(runs[n].Size) <= readAheadBytes); n++ {
+		bytes += int(runs[n].Size)
+	}
+	return runs[:n], bytes
+}
 
 // Stretches implements [history.Record]. If the head is replaced during the scan, it continues with the new head.
 func (a *Archive) Stretches(ctx context.Context, id string, scan history.Scan) iter.Seq2[history.Stretch, error] {
@@ -55,7 +65,12 @@ func (a *Archive) Stretches(ctx context.Context, id string, scan history.Scan) i
 			} else if after != 0 && len(runs) > 0 && runs[0].After() > after {
 				return &history.GoneError{Oldest: runs[0].First()}
 			}
-			for some := range slices.Chunk(runs, readAheadRuns) {
+			for len(runs) > 0 {
+				some, bytes := readAhead(runs)
+				runs = runs[len(some):]
+				if err := cost.ReserveRead(ctx, 0, func() int { return bytes }); err != nil {
+					return err
+				}
 				parts, err := a.store.ReadRuns(ctx, id, h, some)
 				if err != nil {
 					return err

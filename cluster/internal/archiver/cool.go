@@ -81,7 +81,7 @@ func (p *Partition) cool(ctx context.Context, name string) error {
 	}
 	c, err := p.read(ctx, name)
 	p.coolReads.Release()
-	defer c.claim.Free()
+	defer c.free()
 	if err == nil {
 		err = p.put(ctx, name, r, c, true)
 	}

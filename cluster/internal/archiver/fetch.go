@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -53,7 +54,7 @@ func (a *Archiver) Fetch(ctx context.Context, name string, reserve func(int) err
 	case err == nil:
 		a.unresponsive.other.Store(&name)
 		return r, nil
-	case reserveFailed != nil || ctx.Err() != nil:
+	case reserveFailed != nil || cost.IsRefusal(err) || ctx.Err() != nil:
 		return r, err
 	case reading.Err() != nil:
 		err = errUnresponsive

@@ -73,7 +73,7 @@ func (p *Partition) update(ctx context.Context, name string, r *tracked) (err er
 	p.mu.Unlock()
 	if c.snapshot == nil {
 		c, err = p.read(ctx, name)
-		defer c.claim.Free()
+		defer c.free()
 	}
 	p.mu.Lock()
 	r.corrupt = checkpoint.IsCorrupt(err)
@@ -101,13 +101,22 @@ type state struct {
 	applied  replog.ID
 	stored   *checkpoint.Stored // nil if it was not read from Redis, or there is none
 	claim    *budget.Claim
+	release  func() // of [budget.Budget.Yield]
 }
 
-// read reads a room's checkpoint. The caller must free the claim, even after an error.
+// free returns the memory of the checkpoint.
+func (s *state) free() {
+	s.claim.Free()
+	s.release()
+}
+
+// read reads a room's checkpoint. The caller must free the state, even after an error.
 func (p *Partition) read(ctx context.Context, name string) (*state, error) {
-	s := &state{snapshot: new(room.Snapshot), claim: p.config.Budget.Claim(budget.Loading).For(name)}
+	s := &state{snapshot: new(room.Snapshot), claim: p.config.Budget.Claim(budget.Loading).For(name), release: func() {}}
 	c, stored, err := p.config.Checkpoints.LoadAfter(ctx, p.number, name, func(bytes int) error {
-		if s.claim.Free(); !s.claim.Grow(ctx.Done(), budget.LoadedSize(bytes, p.config.MaxDocumentBytes)) {
+		s.free()
+		size := budget.LoadedSize(bytes, p.config.MaxDocumentBytes)
+		if s.release = p.config.Budget.Yield(ctx, size); !s.claim.Grow(ctx.Done(), size) {
 			return ctx.Err()
 		}
 		return nil

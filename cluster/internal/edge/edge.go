@@ -16,15 +16,16 @@ import (
 
 // Edge is the edge of one incarnation. It is safe for concurrent use.
 type Edge struct {
-	env        *nodeenv.Env
-	config     Config
-	appender   *appender // the only one, except with Redis Cluster
-	partitions [replog.Partitions]partition
-	inbound    *driver.Inbound
-	sending    driver.Sending
-	closed     atomic.Bool
-	leaving    atomic.Bool // serves only its existing clients, and backends
-	refusing   atomic.Bool // refuses new sockets but keeps running
+	env         *nodeenv.Env
+	config      Config
+	appender    *appender // the only one, except with Redis Cluster
+	partitions  [replog.Partitions]partition
+	inbound     *driver.Inbound
+	sending     driver.Sending
+	closed      atomic.Bool
+	lastClaimID atomic.Uint64 // see [Edge.ClaimWork]
+	leaving     atomic.Bool   // serves only its existing clients, and backends
+	refusing    atomic.Bool   // refuses new sockets but keeps running
 
 	masters   sync.Mutex
 	appenders map[string]*appender // for Redis Cluster, by master address

@@ -32,6 +32,7 @@ type memoryQueue struct {
 	partitions func() []*partitionMemory // of all partitions
 	woken      chan struct{}
 	victim     atomic.Pointer[waitingLoad] // the refused room that is being loaded, or nil
+	work       workClaims
 
 	// owned by run
 	collectedAt time.Time // when it last forced a garbage collection
@@ -58,7 +59,7 @@ type waitingLoad struct {
 func (w *waitingLoad) required() bool { return w.moderated.Load() || w.partition.urgent.Load() }
 
 func newMemoryQueue(c *Config, log *slog.Logger, demands func() []*partitionMemory) *memoryQueue {
-	return &memoryQueue{config: c, log: log, partitions: demands, woken: make(chan struct{}, 1)}
+	return &memoryQueue{config: c, log: log, partitions: demands, woken: make(chan struct{}, 1), work: workClaims{budget: c.Budget, memory: c.Memory}}
 }
 
 func (q *memoryQueue) wake() { flow.Wake(q.woken) }
@@ -149,6 +150,7 @@ func (q *memoryQueue) hasPrecedence() bool {
 
 // run serves the queue until the context ends.
 func (q *memoryQueue) run(ctx context.Context) {
+	defer q.work.close()
 	for flow.Until(ctx, q.woken) {
 		for q.dispatch() && flow.Sleep(ctx, loadPollInterval, q.woken) {
 		}

@@ -2,9 +2,11 @@ package owner
 
 import (
 	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
 )
 
@@ -68,4 +70,16 @@ func (a *admission) reportUsage() {
 	}
 	a.weight.Set(a.config.Budget, all)
 	a.shared.usage.Store(u)
+}
+
+// Resident returns the bytes that a room took when its partition last reported, or 0 if this node does not have it.
+func (o *Ownership) Resident(room string) int {
+	if p := o.get(replog.PartitionOf(room)); p != nil {
+		if u := p.memory.shared.usage.Load(); u != nil {
+			if i := slices.IndexFunc(u.rooms, func(r roomUsage) bool { return r.name == room }); i >= 0 {
+				return int(u.rooms[i].bytes)
+			}
+		}
+	}
+	return 0
 }

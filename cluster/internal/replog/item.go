@@ -29,7 +29,7 @@ const (
 	itemLarge
 	// ItemRequest is a backend's [request.Request], in Text. The reply has its QueryID.
 	ItemRequest
-	// ItemPeek asks, under QueryID, about a room without loading it. A [MemoryQuery] and a [Withdrawal] have this kind too.
+	// ItemPeek asks, under QueryID, about a room without loading it. A [MemoryQuery], a [WorkQuery] and a [Withdrawal] have this kind too.
 	ItemPeek
 	// itemLargeRequest is how an ItemRequest is encoded if its text is beside the log.
 	itemLargeRequest
@@ -41,8 +41,8 @@ const (
 type Item struct {
 	Kind ItemKind
 	Room string
-	// Session is the id of a client's connection. Three items that have no session store their one argument here, so
-	// that every release can decode them: [EdgeGone], [MemoryQuery] and [Withdrawal].
+	// Session is the id of a client's connection. Four items that have no session store their one argument here, so
+	// that every release can decode them: [EdgeGone], [MemoryQuery], [WorkQuery] and [Withdrawal].
 	Session string
 	// Client is the id that a client keeps across its sessions. It is encoded only for a join. On other items, it keeps
 	// them in order at the edge.

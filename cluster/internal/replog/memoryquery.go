@@ -24,7 +24,7 @@ func MemoryQuery(room string, bytes int) Item {
 	return Item{Kind: ItemPeek, Room: room, Session: strconv.Itoa(bytes)}
 }
 
-// isMemoryQuery reports whether an item that is no [Withdrawal] was made by MemoryQuery.
+// isMemoryQuery reports whether an item that is no [Withdrawal] or [WorkQuery] was made by MemoryQuery.
 func (it *Item) isMemoryQuery() bool { return it.Kind == ItemPeek && it.Session != "" }
 
 func (rep *Replica) answerMemoryQuery(it *Item) *Reply {

@@ -147,6 +147,8 @@ func (rep *Replica) routeItem(at Place, b *Batch, it *Item) []Output {
 		return rep.edgeGone(at, b, it)
 	case it.isWithdrawal():
 		return rep.withdraw(at.ID, b.Edge, it)
+	case it.isWorkQuery():
+		return []Output{{ID: at.ID, Edge: b.Edge, Room: it.Room, Reply: rep.answerWorkQuery(b.Edge, it)}}
 	case it.isMemoryQuery():
 		return []Output{{ID: at.ID, Edge: b.Edge, Room: it.Room, Reply: rep.answerMemoryQuery(it)}}
 	case it.Kind == ItemPeek && rep.Rooms[it.Room] == nil && rep.Awaited[it.Room] == nil:

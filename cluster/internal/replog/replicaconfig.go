@@ -16,6 +16,8 @@ type ReplicaConfig struct {
 	Record     bool
 	// Admit answers a [MemoryQuery]. If it is nil, everything is admitted.
 	Admit func(room string, bytes int) Admission
+	// ClaimWork answers a [WorkQuery], whose Held then includes the room. If it is nil, everything is granted.
+	ClaimWork func(edge string, c WorkClaim) WorkAnswer
 	// Grew is called with the number of bytes by which a session's message changed its room's memory.
 	Grew func(room, session string, bytes int)
 	// OnViolations is called with the rules that an entry has broken.

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 )
 
 // Work is an entry that may take seconds to apply to a room, because it has a long message or a
@@ -83,6 +84,7 @@ func (w *Work) Do() {
 			}
 			w.out = append(w.out, out...)
 			w.done++
+			engine.DropResults(w.room.State)
 		}
 	})
 }

@@ -234,7 +234,7 @@ func dropStaleDeltas(d *document.Document, w *patch.Write) (dropped bool) {
 		}
 		var fields []protocol.Field
 		p.Fields = slices.DeleteFunc(p.Fields, func(f protocol.Field) bool {
-			stale := f.IsDelta && !d.Value(c, f.Name).Accepts(&f.Delta, value.MaxUnwritten)
+			stale := f.Delta != nil && !d.Value(c, f.Name).Accepts(f.Delta, value.MaxUnwritten)
 			if stale {
 				fields = append(fields, f)
 			}

@@ -83,7 +83,7 @@ func (d *Document) assignAuthors(authors Authors, first int, timestamp int64) []
 	for at := first; at < d.Len() && len(authors) > 0; at++ {
 		c := d.at(uint32(at))
 		if entity, ok := patch.EntityOf(c.Key); ok && authors[entity] != NoAuthor && authors[entity] != c.author {
-			c = d.writable(uint32(at), true, nil, timestamp)
+			c = d.writableAuthor(uint32(at), timestamp)
 			c.author, changed = authors[entity], append(changed, c)
 			if at < d.authors.upto {
 				d.authors = authorIndex{}
@@ -95,6 +95,19 @@ func (d *Document) assignAuthors(authors Authors, first int, timestamp int64) []
 	}
 	text, _ := newAuthorLister()([]byte("{"), changed, true)
 	return append(text, '}')
+}
+
+// writableAuthor is [Document.writable] for a change of only the author, which leaves a component packed.
+func (d *Document) writableAuthor(at uint32, timestamp int64) *Component {
+	c := d.at(at)
+	if c.packed == "" {
+		return d.writable(at, true, nil, timestamp)
+	}
+	p := d.writablePage(int(at/pageLen), timestamp)
+	p.savedMemory -= componentMemory
+	d.savedMemory -= componentMemory
+	p.components[at%pageLen] = new(*c)
+	return p.components[at%pageLen]
 }
 
 // AuthorsIn returns the authors of another state of the room that differ from those of d. Unless they are to

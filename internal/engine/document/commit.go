@@ -19,6 +19,8 @@ type Edit struct {
 	Reassigns bool
 	// OmitsUnknown treats the components that the document has never had like deleted components; see [Document.Commit].
 	OmitsUnknown bool
+	// KeepsText means that nobody changes or reuses the text of Patches, so the journal needs no copy.
+	KeepsText bool
 }
 
 // Commit applies an edit under the next timestamp, and records it in the journal. It removes updates to deleted
@@ -36,7 +38,7 @@ func (d *Document) Commit(e *Edit) bool {
 		first = 0
 	}
 	if authors := d.assignAuthors(e.Authors, first, d.timestamp); d.Journal != nil {
-		d.Journal.applied(d, before, e.Patches, authors)
+		d.Journal.applied(d, before, e, authors)
 	}
 	if d.updatedDead || d.updatedUnknown && e.OmitsUnknown {
 		omitDeadUpdates(d, e)
@@ -62,6 +64,7 @@ func (d *Document) Apply(l *protocol.List, timestamp int64) bool {
 // apply applies one patch and stamps its fields with timestamp. It stops and returns false at a
 // delta that [Component.set] rejects, in which case the document must be rolled back.
 func (d *Document) apply(entries protocol.ComponentPatches, timestamp int64) bool {
+	isBulk := len(entries) >= bulkEntries && !d.presence
 	for i := range entries {
 		p := &entries[i]
 		at, known := d.index[string(p.Key)]
@@ -78,6 +81,12 @@ func (d *Document) apply(entries protocol.ComponentPatches, timestamp int64) boo
 		}
 		if d.Journal != nil {
 			d.Journal.flips.note((was == live) == (p.Exists == protocol.Deletes))
+		}
+		if !known {
+			at = uint32(d.Len())
+		}
+		if isBulk {
+			d.packBeforeWrite(at)
 		}
 		c := d.writable(at, known, p.Key, timestamp)
 		if p.Exists == protocol.Deletes {

@@ -140,12 +140,12 @@ func (c *Component) set(d *Document, f *protocol.Field, timestamp int64) bool {
 	}
 	at := c.change(d, i, timestamp)
 	c.count(d, at, -1)
-	if f.IsDelta {
-		if !charge(d, at.Value, &f.Delta) {
+	if f.Delta != nil {
+		if !charge(d, at.Value, f.Delta) {
 			return false
 		}
 		var ok bool
-		if at.Value, ok = at.Value.ApplyDelta(&f.Delta, d.maxUnwritten(), d.epoch); !ok {
+		if at.Value, ok = at.Value.ApplyDelta(f.Delta, d.maxUnwritten(), d.epoch); !ok {
 			return false
 		}
 	} else {

@@ -115,7 +115,11 @@ func DiffSize(s *Snapshot, since float64) (size int) {
 
 // WrapLive returns an object that has the live components, between a head and a tail.
 func WrapLive(s *Snapshot, head, tail string) []byte {
-	b := append(make([]byte, 0, s.size), head+"{"...)
+	size := len(head) + len("{}") + len(tail)
+	for c := range s.pages.Live() {
+		size += len(c.Key) + len(`:{"_exists":true},`) + int(c.size) - c.Len()*(PerField-len(",:"))
+	}
+	b := append(make([]byte, 0, size), head+"{"...)
 	first := true
 	for _, c := range s.components() {
 		if c.kind == live {

@@ -9,6 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
+	"github.com/weftsync/weft/internal/pieces"
 )
 
 // Difference returns a list of patches that turns the document from into the document
@@ -67,10 +68,10 @@ func CountedDifference(from, to *Snapshot) (patches []byte, n meta.Restored) {
 		}
 	}
 	n.Entities = countEntities(from, to, keys)
-	patches = []byte("[")
+	patches = append(pieces.Make(len(deleted)+len(changed)+len("[},}]")), '[')
 	for _, p := range [][]byte{deleted, changed} {
 		if len(p) > 1 {
-			patches = append(append(patch.Comma(patches, len(patches) == 1), p...), '}')
+			patches = append(pieces.Append(patch.Comma(patches, len(patches) == 1), p), '}')
 		}
 	}
 	return append(patches, ']'), n

@@ -82,13 +82,18 @@ func (j *Journal) rollBack(timestamp int64) {
 	}
 }
 
-// applied records a list that d has just applied, without the dropped updates, and with the assigned authors.
-func (j *Journal) applied(d *Document, before int64, l *protocol.List, authors []byte) {
+// applied records an edit that d has just applied, without the dropped updates, and with the assigned authors.
+func (j *Journal) applied(d *Document, before int64, e *Edit, authors []byte) {
+	l := e.Patches
 	if authors != nil {
 		j.flips.list = withSection(j.flips.list, authorsMarker, authors)
 	}
 	if len(j.dropped) == 0 {
-		j.add(before, d.timestamp, bytes.Clone(l.Raw), j.flips.list)
+		text := slices.Clip(l.Raw)
+		if !e.KeepsText {
+			text = bytes.Clone(text)
+		}
+		j.add(before, d.timestamp, text, j.flips.list)
 		return
 	}
 	kept := make([]protocol.ComponentPatches, len(l.Patches))

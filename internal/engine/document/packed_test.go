@@ -150,6 +150,21 @@ func TestAPasteIsPackedAtOnce(t *testing.T) {
 	recount(t, d)
 }
 
+func TestABulkEditLeavesMostComponentsPacked(t *testing.T) {
+	d := New()
+	for _, value := range []string{`{"_exists":true,"x":1}`, `{"x":2}`, `{"_exists":false}`, `{"_exists":true,"x":3}`} {
+		var entries []string
+		for i := range bulkEntries {
+			entries = append(entries, fmt.Sprintf(`"%d/block":%s`, i, value))
+		}
+		d.Commit(&Edit{Patches: enginetest.Patches(t, "{"+strings.Join(entries, ",")+"}")})
+		recount(t, d)
+	}
+	if n, least := countPacked(d), bulkEntries/pageLen*(pageLen-bulkWrites); n < least {
+		t.Errorf("%d components are packed, want at least %d", n, least)
+	}
+}
+
 func TestARolledBackPasteLeavesNoTrace(t *testing.T) {
 	d := New()
 	typeOn(t, d, 1)

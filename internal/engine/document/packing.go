@@ -21,6 +21,9 @@ const componentMemory = 96
 // ResidentMemory estimates the heap that the document takes with its indexes, in bytes.
 func (d *Document) ResidentMemory() int { return d.memory - d.savedMemory + d.IndexMemory() }
 
+// ResidentMemoryOf is [Document.ResidentMemory] for a snapshot.
+func ResidentMemoryOf(s *Snapshot) int { return s.memory - s.savedMemory }
+
 // unpackedFieldsMemory is a lower bound on the memory of the component's fields when they are unpacked.
 func (c *Component) unpackedFieldsMemory() int {
 	return int(c.size) + c.Len()*(memoryPerField-PerField)
@@ -40,6 +43,31 @@ func (d *Document) packNewPages(first int) {
 	}
 }
 
+// A patch with bulkEntries entries leaves at most bulkWrites of a page's components unpacked. Otherwise a restore, or an
+// edit of everything, would leave the whole document unpacked, at more than twice its size. Dragging a large selection stays
+// below the threshold, since each move would unpack it again.
+const bulkEntries, bulkWrites = 4096, 4
+
+// packBeforeWrite is called before a bulk patch writes the component at a position, which may be a new one.
+func (d *Document) packBeforeWrite(at uint32) {
+	i := int(at / pageLen)
+	if int(at) == d.Len() { // new pages fill one after another
+		if i > 0 && at%pageLen == 0 {
+			d.packPage(i - 1)
+		}
+		return
+	}
+	unpacked := 0
+	for _, c := range d.pages[i].components {
+		if c.packed == "" && c.epoch == d.epoch && c.isPackable() {
+			unpacked++
+		}
+	}
+	if unpacked >= bulkWrites {
+		d.packPage(i)
+	}
+}
+
 // packNextPage looks at one page, and packs it unless it has recently changed. So each change pays for at most one older page.
 func (d *Document) packNextPage() {
 	if d.nextToPack++; d.nextToPack >= len(d.pages) {
@@ -48,6 +76,16 @@ func (d *Document) packNextPage() {
 	if len(d.pages) > 0 && d.pages[d.nextToPack].latest+repackAfter <= d.timestamp {
 		d.packPage(d.nextToPack)
 	}
+}
+
+// PackedPart returns a part with the fields of c, which is a part too. It takes less memory if it can be packed.
+func PackedPart(c *Component) *Component {
+	if c.packed != "" || !c.isPackable() {
+		return c
+	}
+	space := packBuffers.Get().(*[16 << 10]byte)
+	defer packBuffers.Put(space)
+	return &Component{Key: c.Key, kind: c.kind, size: c.size, packed: packedFields(c.appendPacked(space[:0])), packedLen: uint8(c.Len())}
 }
 
 // packBuffers have space for most pages.

@@ -115,7 +115,7 @@ func NamedFields(d *Document, entries protocol.ComponentPatches) Parts {
 		for _, f := range p.Fields {
 			switch {
 			case c == nil || part.whole || !d.Value(c, f.Name).IsZero():
-			case f.Value == nil || f.IsDelta:
+			case f.Value == nil || f.Delta != nil:
 				*part = *c
 			default:
 				part.AddToPart(Field{Name: string(f.Name), Value: value.Of(string(f.Value))})

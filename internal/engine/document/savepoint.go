@@ -67,7 +67,7 @@ func (d *Document) MayExceed(l *protocol.List, limit int) bool {
 	for _, p := range patch.Entries(l) {
 		c := d.Live(p.Key)
 		for k := range p.Fields {
-			if f := &p.Fields[k]; f.IsDelta && !d.Value(c, f.Name).SurelyAccepts(&f.Delta, len(l.Patches) == 1) {
+			if f := &p.Fields[k]; f.Delta != nil && !d.Value(c, f.Name).SurelyAccepts(f.Delta, len(l.Patches) == 1) {
 				return true
 			}
 		}

@@ -113,7 +113,12 @@ func (d *Document) Only(keys []string) *Snapshot {
 
 // MarshalJSON returns the JSON in a single buffer.
 func (s *Snapshot) MarshalJSON() ([]byte, error) {
-	return AppendJSON(make([]byte, 0, s.size+64), s), nil
+	const worthCounting = 1 << 20
+	size := int64(s.size + 64)
+	if size > worthCounting { // the estimate may be twice the text, or too little, and then the buffer is copied
+		size, _ = s.WriteTo(io.Discard)
+	}
+	return AppendJSON(pieces.Make(int(size)), s), nil
 }
 
 // AppendJSON appends the JSON of s.

@@ -30,7 +30,7 @@ func IsExists(f protocol.Field) bool { return string(f.Name) == ExistsName }
 func IsVersion(f protocol.Field) bool { return string(f.Name) == VersionName }
 
 // IsDelta reports whether a field's value is a buffer delta.
-func IsDelta(f protocol.Field) bool { return f.IsDelta }
+func IsDelta(f protocol.Field) bool { return f.Delta != nil }
 
 // FieldIn returns the field with a name, or nil. If the name is repeated, the last field counts.
 func FieldIn(fields []protocol.Field, name []byte) *protocol.Field {

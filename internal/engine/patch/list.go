@@ -37,7 +37,8 @@ var NoLimits = protocol.Limits{MaxBufferLength: min(math.MaxInt, 1<<53-1)}
 // [ErrMalformed] and gives the location.
 func Parse(text []byte, limits protocol.Limits) (*protocol.Message, error) {
 	text = bytes.TrimSpace(text)
-	b := pieces.Append([]byte(`{"type":"patch","documentPatches":`), text)
+	const head = `{"type":"patch","documentPatches":`
+	b := pieces.Append(append(pieces.Make(len(head)+len(text)+len("}")), head...), text)
 	m, err := protocol.NewParser(limits).Parse(append(b, '}'))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)

@@ -69,7 +69,7 @@ func (a *permissions) onlyMoves(key []byte, f protocol.Field, stored value.Value
 	if before == "" && !isMissing { // a list that deltas have changed has no text
 		before = someNumbers
 	}
-	if f.IsDelta {
+	if f.Delta != nil {
 		return a.rules.OnlyMoves(key, f.Name, []byte(before), []byte(someNumbers))
 	}
 	if a.editsLostState && isMissing {

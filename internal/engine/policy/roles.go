@@ -178,7 +178,7 @@ func (r *roleCheck) reject(p protocol.ComponentPatch, c *document.Component, rul
 
 // wouldChange reports whether a field of an entry differs from the document's. c may be nil.
 func (r *roleCheck) wouldChange(c *document.Component, f protocol.Field) bool {
-	if f.IsDelta {
+	if f.Delta != nil {
 		return true
 	}
 	if patch.IsVersion(f) && string(f.Value) == "null" { // it asks for no migration

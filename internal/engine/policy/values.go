@@ -22,13 +22,14 @@ func SanitizePlan(plan []byte, set *rules.Set) (text []byte, found []rules.Viola
 	return patch.Encode(m.Document.Patches), found
 }
 
-// InspectPatches returns the violations in the values of a backend's write.
-func InspectPatches(patches []byte, set *rules.Set) []rules.Violation {
+// InspectPatches returns the violations in the values of a backend's write. Those in ifMissing count only if the room
+// lacks their singletons.
+func InspectPatches(patches []byte, set *rules.Set) (found, ifMissing []rules.Violation) {
 	m, err := patch.Parse(patches, patch.NoLimits)
 	if err != nil {
-		return nil // the room refuses it
+		return nil, nil // the room refuses it
 	}
-	return set.RequireVersions(&m.Document, set.Inspect(&m.Document, false))
+	return set.RequireVersions(&m.Document, set.Inspect(&m.Document, false)), set.RequireSingletonVersions(&m.Document)
 }
 
 // MissingVersions returns a violation for each component of a new room that a backend has written without a version that it

@@ -77,7 +77,7 @@ func (r *Pending) WithEdits(d *document.Document, l *protocol.List, literal bool
 	for _, p := range patch.Entries(l) {
 		missing := d.Live(p.Key) == nil && (literal || !patch.IsSingleton(p.Key))
 		for _, f := range p.Fields {
-			if p.Exists != protocol.Updates || !missing && !f.IsDelta || len(own) == maxOwn {
+			if p.Exists != protocol.Updates || !missing && f.Delta == nil || len(own) == maxOwn {
 				continue
 			}
 			if h := patch.Hash(p.Key, f.Name); !slices.Contains(own, h) {

@@ -139,7 +139,7 @@ func ClientPartsAsUpdates(d *document.Document, w *patch.Write, mayCopy Budget) 
 		}
 		size := 0 // of the whole component, besides the entry's own values
 		for i := range p.Fields {
-			if f := &p.Fields[i]; f.IsDelta && !d.Value(c, f.Name).Accepts(&f.Delta, value.FewUnwritten) {
+			if f := &p.Fields[i]; f.Delta != nil && !d.Value(c, f.Name).Accepts(f.Delta, value.FewUnwritten) {
 				size += f.Delta.Len * len("0,")
 			}
 		}
@@ -183,7 +183,7 @@ func ExpandDeltasOnObjects(d *document.Document, l *protocol.List, mayCopy Budge
 		}
 		for i := range p.Fields {
 			f := &p.Fields[i]
-			if f.IsDelta {
+			if f.Delta != nil {
 				base := d.Value(d.Live(p.Key), f.Name)
 				if text, ok := earlier[string(f.Name)]; ok {
 					base = value.Of(string(text))
@@ -197,7 +197,7 @@ func ExpandDeltasOnObjects(d *document.Document, l *protocol.List, mayCopy Budge
 				if base.IsZero() && p.Exists != protocol.Deletes && d.Live(p.Key) != nil {
 					base = value.Of("{}")
 				}
-				if list, ok := base.ApplyToObject(&f.Delta); ok {
+				if list, ok := base.ApplyToObject(f.Delta); ok {
 					*f, expanded = protocol.Field{Name: f.Name, Value: list}, true
 				}
 			}

@@ -73,6 +73,7 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 			w.first, w.previous = top.first, top.previous
 		} else {
 			u.grow(c, document.PerField+top.value.Len())
+			u.writes++
 		}
 		if c.fields == nil {
 			c.fields = map[string]*write{}
@@ -94,6 +95,7 @@ func (u *Planner) recordExistence(c *component, t *touch, by *change) {
 	if t.after != nil {
 		return
 	}
+	u.deletedFields += t.before.Len()
 	if u.grow(c, t.before.TextSize()); w.back == nil {
 		return
 	}

@@ -1,8 +1,10 @@
 package undo
 
 import (
+	"bytes"
 	"slices"
 
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/room/protocol"
@@ -12,13 +14,33 @@ import (
 // selected work. The plan is a list of two patches with the same keys: the values to write or the deletion, and the
 // fields to remove. The planner cannot go on afterwards.
 func (u *Planner) Plan() (text []byte, skipped []string) {
-	var writes, removals protocol.ComponentPatches
+	writes, removals := planPatch{[]byte("[{")}, planPatch{[]byte("},{")}
+	first := true
 	skipped = u.decide(func(c *component, values map[string]value.Value) {
 		if write, removal := u.entries(c, values); write.Fields != nil || removal.Fields != nil {
-			writes, removals = append(writes, write), append(removals, removal)
+			writes, removals, first = writes.with(write, first), removals.with(removal, first), false
 		}
 	})
-	return patch.Encode([]protocol.ComponentPatches{writes, removals}), skipped
+	u.entities = nil // their memory serves to join the text
+	return bytes.Join(slices.Concat(writes, removals, planPatch{[]byte("}]")}), nil), skipped
+}
+
+// PlanSize estimates the bytes of the text of [Planner.Plan].
+func (u *Planner) PlanSize() int { return max(0, u.size-(document.PerField-len(",:"))*u.deletedFields) }
+
+// planPatch is the text of one of a plan's patches, in pieces. It is written entry by entry, because parsed fields take
+// several times the memory of their text.
+type planPatch [][]byte
+
+func (p planPatch) with(entry protocol.ComponentPatch, first bool) planPatch {
+	const pieceBytes = 64 << 10
+	list := patch.Encode([]protocol.ComponentPatches{{entry}})
+	if len(p[len(p)-1]) > pieceBytes {
+		p = append(p, make([]byte, 0, pieceBytes+pieceBytes/8))
+	}
+	last := &p[len(p)-1]
+	*last = append(patch.Comma(*last, first), list[len("[{"):len(list)-len("}]")]...)
+	return p
 }
 
 // decide sets all pins, and passes each component with its [Planner.finalValues] to take.

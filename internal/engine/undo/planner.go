@@ -21,6 +21,10 @@ type Planner struct {
 	size     int   // of the histories, roughly in bytes of JSON
 	floor    int64 // changes up to this timestamp belong to an earlier room with the same id
 
+	components, writes int // how many of them the histories have, for [Planner.Memory]
+	deletedFields      int // of the deleted components that size counts
+	widest             int // the most fields that a component has had
+
 	lastRevert *document.Change // see repeat.go
 }
 
@@ -62,6 +66,21 @@ func (u *Planner) Timestamp() int64 { return u.doc.Timestamp() }
 // Size estimates the planner's memory, in bytes of JSON: for the document, and for the earlier values.
 func (u *Planner) Size() (doc, earlier int) { return u.doc.Size(), u.size }
 
+// Memory estimates the heap that the planner takes, in bytes.
+func (u *Planner) Memory() int {
+	const perEntity, perComponent, perWrite = 250, 450, 200
+	return u.doc.ResidentMemory() + u.size + perEntity*len(u.entities) + perComponent*u.components + perWrite*u.writes
+}
+
+// Scratch estimates the bytes that any step takes while it is at one component.
+func (u *Planner) Scratch() int {
+	const perField = 450
+	return perField * u.widest
+}
+
+// Len returns the number of keys in the planner's document, and how many of them have histories.
+func (u *Planner) Len() (keys, histories int) { return u.doc.Len(), u.components }
+
 // Shrink forgets the values of the components that selected changes have both created and deleted, with no foreign
 // work on their entity. Those components cannot come back, so a component that needs them is skipped.
 func (u *Planner) Shrink() {
@@ -69,6 +88,7 @@ func (u *Planner) Shrink() {
 		for _, c := range e.components {
 			if !e.shared && !c.existence.isSet() && c.existence.lastEffectiveForeign() == absent {
 				u.grow(c, -c.size)
+				u.writes -= len(c.fields)
 				c.base, c.fields, c.pin = nil, nil, c.existence.first
 			}
 		}
@@ -92,9 +112,9 @@ func (u *Planner) Follow(c *document.Change, selected bool) error {
 			t = &touch{before: u.doc.Live(p.Key)}
 			touches[string(p.Key)] = t
 		}
-		t.whole = t.whole || p.Exists != protocol.Updates
+		t.whole = t.whole || p.Exists != protocol.Updates || t.before == nil
 		for _, f := range p.Fields {
-			if !patch.IsExists(f) {
+			if !patch.IsExists(f) && t.before != nil { // a creation is compared whole
 				t.changed = append(t.changed, string(f.Name))
 			}
 		}
@@ -138,6 +158,9 @@ func (u *Planner) note(by *change, touches map[string]*touch, refers bool) {
 		if t.key, t.after = key, u.doc.Live([]byte(key)); t.before != nil || t.after != nil {
 			touched[patch.GroupOf(key)] = append(touched[patch.GroupOf(key)], t)
 		}
+		if t.after != nil {
+			u.widest = max(u.widest, t.after.Len())
+		}
 	}
 	for name, parts := range touched {
 		u.noteExistence(name, parts, by)
@@ -160,6 +183,11 @@ func (u *Planner) note(by *change, touches map[string]*touch, refers bool) {
 		}
 		if by.selected || refers && u.noteReferences(parts, by) || e.components != nil {
 			u.noteComponents(e, parts, by)
+		}
+		for _, t := range parts {
+			if t.flips() {
+				t.changed = nil // it names every field, and is worked out again if it is needed
+			}
 		}
 	}
 	for name, parts := range touched {
@@ -245,6 +273,7 @@ func (u *Planner) noteComponents(e *entity, parts []*touch, by *change) {
 				c.existence = present
 			}
 			e.components[t.key], u.size = c, u.size+len(t.key)
+			u.components++
 		}
 		u.record(c, t, by)
 	}

@@ -59,7 +59,7 @@ func Rebase(d *document.Document, plan []byte, options Options) (Result, error) 
 		default:
 			o.to, o.skips = withFields(c, p.Fields, removals[i].Fields, since)
 		}
-		outcomes[i] = o
+		outcomes[i], p.Fields = o, nil // the plan and its outcome are not both held whole
 	}
 	if d.Timestamp() > since && options.KeepReferences {
 		keepReferences(d, outcomes, removed, since)
@@ -226,7 +226,7 @@ func versionConflict(d *document.Document, c *document.Component, fields []proto
 // withFields returns a copy of c with some fields set and others removed. It leaves the fields that were written
 // after since, and skips reports whether that made a difference.
 func withFields(c *document.Component, set, remove []protocol.Field, since int64) (_ *document.Component, skips bool) {
-	var fields []document.Field
+	fields := make([]document.Field, 0, c.Len()+len(set))
 	position := map[string]int{}
 	for f := range c.Fields() {
 		position[f.Name], fields = len(fields), append(fields, f)
@@ -245,5 +245,5 @@ func withFields(c *document.Component, set, remove []protocol.Field, since int64
 			skips = skips || !v.Equal(fields[i].Value)
 		}
 	}
-	return document.NewPart(c.Key, fields...), skips
+	return document.PackedPart(document.NewPart(c.Key, fields...)), skips
 }

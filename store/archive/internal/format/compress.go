@@ -45,6 +45,17 @@ func (c *Compressor) Compress(content io.WriterTo) (body []byte, size int64, err
 
 // Decompress returns the content of a frame, or [ErrTooLarge] if the content has more than limit bytes.
 func Decompress(body []byte, limit int64) ([]byte, error) {
+	const usualRatio = 16
+	return decompress(body, limit, min(limit, usualRatio*int64(len(body))))
+}
+
+// DecompressObject is [Decompress] for content whose size is on record. A buffer that grows would take five times that size.
+func DecompressObject(body []byte, size int64) ([]byte, error) {
+	const slack, maxRatio = 64, 1 << 16 // the decoder copies in whole words; a wrong record must not allocate gigabytes
+	return decompress(body, size, max(0, min(size, MaxObject, maxRatio*int64(len(body))))+slack)
+}
+
+func decompress(body []byte, limit, capacity int64) ([]byte, error) {
 	var h zstd.Header
 	if h.Decode(body) != nil || !h.HasCheckSum {
 		return nil, errors.New("it is not a zstd frame with a checksum")
@@ -54,8 +65,7 @@ func Decompress(body []byte, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	defer d.Close()
-	const usualRatio = 16
-	content, err := d.DecodeAll(body, make([]byte, 0, min(limit, usualRatio*int64(len(body)))))
+	content, err := d.DecodeAll(body, make([]byte, 0, capacity))
 	switch {
 	case errors.Is(err, zstd.ErrDecoderSizeExceeded) || errors.Is(err, zstd.ErrWindowSizeExceeded) || int64(len(content)) > limit:
 		return nil, ErrTooLarge

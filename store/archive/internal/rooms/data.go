@@ -1,6 +1,7 @@
 package rooms
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"hash/crc32"
@@ -9,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
@@ -53,7 +55,7 @@ func readObject[T any](ctx context.Context, st *Store, id string, o format.Objec
 	if err != nil {
 		return v, err
 	}
-	content, err := format.Decompress(body, o.Size)
+	content, err := format.DecompressObject(body, o.Size)
 	if err == nil {
 		v, err = parse(content)
 	}
@@ -65,13 +67,18 @@ func readObject[T any](ctx context.Context, st *Store, id string, o format.Objec
 
 // ReadSnapshot returns the document of a snapshot.
 func (st *Store) ReadSnapshot(ctx context.Context, id string, s format.Snapshot) (*room.Snapshot, error) {
-	return readObject(ctx, st, id, s.Object, func(text []byte) (*room.Snapshot, error) {
+	var refusal error
+	doc, err := readObject(ctx, st, id, s.Object, func(text []byte) (*room.Snapshot, error) {
+		if refusal = cost.ReserveRead(ctx, len(text), func() int { return cost.OfDocument(text).Parse() }); refusal != nil {
+			return nil, nil // an error would count as damage
+		}
 		doc, err := room.ParseSnapshot(text)
 		if err != nil || doc.Timestamp() != s.Timestamp { // err is dropped because it may quote the document
 			return nil, errors.New("it is not the snapshot that the head describes")
 		}
 		return doc, nil
 	})
+	return doc, cmp.Or(err, refusal)
 }
 
 // ReadSegment returns the changes of a segment.
@@ -113,6 +120,9 @@ func (st *Store) ReadDocument(ctx context.Context, id string, h *format.Head) (*
 	var parts [][]room.Change
 	latest := h.Latest()
 	runs := append(slices.Clip(h.SegmentsAfter(latest.Seq)), format.Segment{Span: h.Inline})
+	if err := reserveObjects(ctx, latest, runs); err != nil {
+		return nil, err
+	}
 	g, reading := errgroup.WithContext(ctx)
 	g.Go(func() (err error) { doc, err = st.ReadSnapshot(reading, id, latest); return err })
 	g.Go(func() (err error) { parts, err = st.ReadRuns(reading, id, h, runs); return err })
@@ -122,6 +132,9 @@ func (st *Store) ReadDocument(ctx context.Context, id string, h *format.Head) (*
 	}
 	changes := slices.Concat(parts...)
 	if behind := int(h.Seq - latest.Seq); behind > 0 {
+		if err := reserveReplay(ctx, doc, changes[len(changes)-behind:]); err != nil {
+			return nil, err
+		}
 		if doc, err = doc.Replay(changes[len(changes)-behind:]); err != nil { // err is dropped because it may quote the changes
 			doc = nil
 		}
@@ -156,6 +169,9 @@ func (st *Store) Replay(ctx context.Context, id string, h *format.Head, base for
 			return nil, base, err
 		}
 	}
+	if err := reserveObjects(ctx, base, runs); err != nil {
+		return nil, base, err
+	}
 	doc, parts := new(room.Snapshot), [][]room.Change(nil)
 	g, reading := errgroup.WithContext(ctx)
 	if base.Name != "" {
@@ -172,6 +188,9 @@ func (st *Store) Replay(ctx context.Context, id string, h *format.Head, base for
 	reached := format.Snapshot{Seq: base.Seq + int64(len(changes)), Timestamp: base.Timestamp, Time: base.Time}
 	for _, c := range changes {
 		reached.Timestamp, reached.Time = c.Timestamp, c.Time
+	}
+	if err := reserveReplay(ctx, doc, changes); err != nil {
+		return nil, base, err
 	}
 	if doc, err = doc.Replay(changes); err != nil { // err is dropped because it may quote the changes
 		return nil, base, st.Damaged(format.HeadKey(id), errors.New("its changes do not follow from their snapshot"))

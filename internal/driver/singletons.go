@@ -1,0 +1,31 @@
+package driver
+
+import (
+	"context"
+	"errors"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/policy"
+	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// inspectWrite returns the violations in a backend's write. An update creates a singleton that is missing, and then needs a
+// version like any creation. Reading the singleton first is enough, since it disappears only with its room.
+func (h Host) inspectWrite(ctx context.Context, room string, patches []byte, set *rules.Set) ([]rules.Violation, error) {
+	found, ifMissing := policy.InspectPatches(patches, set)
+	for _, v := range ifMissing {
+		s, err := h.Document(ctx, room, []string{v.Key})
+		if errors.Is(err, request.ErrNoRoom) {
+			break // the write says so
+		}
+		if err != nil {
+			return nil, err
+		}
+		if document.Open(s).Live(protocol.AppendQuoted(nil, v.Key)) == nil {
+			found = append(found, v)
+		}
+	}
+	return found, nil
+}

@@ -1,0 +1,143 @@
+package roomhttp
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/weftsync/weft/internal/cost"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/budget"
+)
+
+// A request reserves the process's memory before each step that allocates in proportion to its input or its room; see
+// package cost.
+
+// mayLackMemory reports whether an operation may be refused because it does not fit. An operator must be able to back up,
+// to load and to remove whatever is stored.
+func (o *operation) mayLackMemory() bool {
+	return o.method != http.MethodDelete && !slices.Contains([]string{"exportRoom", "pruneFiles", "warmArchive"}, o.id)
+}
+
+// beginClaim is [cost.Begin] for a request.
+func (a *api) beginClaim(x *exchange) (_ context.Context, end func()) {
+	const partitionBytes = 12 << 20 // what a cluster's node keeps even when it is idle
+	ctx, end := cost.Begin(x.r.Context(), a.config.Budget, func() int { return a.resident(x.room) })
+	if a.driven.Peers != nil {
+		cost.Hold(ctx, int(min(partitionBytes, a.config.Budget.Limit()/8)))
+	}
+	return ctx, end
+}
+
+// reserve is [cost.Reserve] for a step that holds nothing but the body.
+func (x *exchange) reserve(bytes int) error { return cost.Reserve(x.r.Context(), 0, bytes) }
+
+// hold notes a document that the request keeps until it ends. s may be nil.
+func (x *exchange) hold(s *room.Snapshot) {
+	if s != nil {
+		cost.Hold(x.r.Context(), document.ResidentMemoryOf(s))
+	}
+}
+
+// reserveDocument reserves the memory to parse a document that is to stay in memory.
+func (a *api) reserveDocument(x *exchange, text []byte) error {
+	if err := x.reserve(cost.OfDocument(text).ParseAny()); err != nil {
+		return err
+	}
+	return a.fits(x, 0, len(text))
+}
+
+// reserveRestore is [api.reserveDocument] for a [Restore], whose keys are held until the request ends.
+func (a *api) reserveRestore(x *exchange, text []byte) error {
+	parse, keys := 0, 0
+	_ = members(text, func(name string, value jsontext.Value) error { // readRestore reports the error
+		if name == "document" {
+			parse += cost.OfDocument(value).ParseAny()
+		} else {
+			keys += cost.Key*bytes.Count(value, []byte(",")) + keyCopies*len(value)
+		}
+		return nil
+	})
+	if err := x.reserve(parse + keys); err != nil {
+		return err
+	}
+	cost.Hold(x.r.Context(), keys/2) // the rest is for the answer
+	return a.fits(x, 0, len(text))
+}
+
+// keyCopies is how often the text of a restore's keys is in memory.
+const keyCopies = 8
+
+// readSteps parses a JSON Patch, once there is memory for its values.
+func readSteps(x *exchange, text []byte) ([]Step, error) {
+	const perName = 32 // in a path
+	paths := perName * bytes.Count(text, []byte("/"))
+	if err := x.reserve(cost.Tree(text) + paths); err != nil {
+		return nil, err
+	}
+	cost.Hold(x.r.Context(), paths)
+	return parseSteps(text)
+}
+
+// patchesWithin is [patchesOf] within the memory of the request.
+func patchesWithin(ctx context.Context, steps []Step, snapshot []byte) ([]byte, error) {
+	taken := 2*cost.Tree(snapshot) + 2*len(snapshot) // the result grows by copying
+	for i := range steps {
+		taken += cost.Tree(steps[i].Value) + 2*len(steps[i].Value)
+	}
+	if err := cost.Reserve(ctx, len(snapshot), taken); err != nil {
+		return nil, err
+	}
+	spare := 0
+	return patchesOf(steps, snapshot, func(bytes int) error {
+		if spare -= bytes; spare >= 0 {
+			return nil
+		}
+		held := taken
+		spare = max(cost.Small, held/4) // one reservation serves many small copies
+		taken += bytes + spare
+		return cost.Reserve(ctx, held, bytes+spare)
+	})
+}
+
+// fits returns an error if there is not enough memory to keep size more bytes, for a request that holds some bytes
+// besides its body. Small sizes are accepted as long as new clients are.
+func (a *api) fits(x *exchange, held, size int) error {
+	b := a.config.Budget
+	spares := func() bool { return b.Spares(size) || size <= shortBody && !b.Full() }
+	switch {
+	case spares(), b.Recheck() && spares():
+		return nil
+	case b.CouldSpare(cost.Held(x.r.Context())+held, size):
+		return budget.ErrShort
+	}
+	return &budget.TooLargeError{Limit: b.Limit()}
+}
+
+// resident returns the bytes that a room takes in this process.
+func (a *api) resident(id string) int {
+	if a.driven.Resident == nil {
+		return 0
+	}
+	return a.driven.Resident(id)
+}
+
+// memoryProblem returns the response for a request that does not fit, or nil if err is another error.
+func (a *api) memoryProblem(err error) *Problem {
+	if never, ok := errors.AsType[*budget.TooLargeError](err); ok {
+		return problem(http.StatusRequestEntityTooLarge, "%s (%s); nothing has changed. Ask for less at once, or give the node more memory", never.Error(), a.spell(setting.MemoryLimit))
+	}
+	if !errors.Is(err, budget.ErrShort) {
+		return nil
+	}
+	if a.driven.EvictIdle != nil {
+		a.driven.EvictIdle() // for the caller's next try
+	}
+	return problem(http.StatusServiceUnavailable, "%s; try again later", budget.ErrShort)
+}
