@@ -8,7 +8,7 @@ LONG_WAITING   := test-docker test-faults test-compose test-race kube-images +ku
 LONG_COMPUTING := build-race s3-server lint
 LONG_CHECKING  := chart-test
 
-RELEASE_WAITING   := test-judge-long test-valkey test-seaweedfs test-attacks test-benchmarks test-install test-clouds
+RELEASE_WAITING   := test-judge-long test-valkey test-seaweedfs test-attacks test-requests test-benchmarks test-install test-clouds
 RELEASE_COMPUTING := emulators test-reproducible test-macos
 RELEASE_CHECKING  := chart-test-odd test-simulator
 

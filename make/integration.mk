@@ -63,8 +63,13 @@ test-judge-long: build $(JUDGE)/node_modules/.package-lock.json ## play the judg
 .PHONY: test-platform
 test-platform: build ## run the settings of docs/deploy.md through overlapping deploys, kills, power cuts and a memory limit (needs root)
 	$(INSTALL) postgres pgbouncer strace redis-server
-	$(INTEGRATION_TEST) -tags $(TAGS),platform ./platform
+	$(INTEGRATION_TEST) -tags $(TAGS),platform -skip $(REQUESTS) ./platform
 	$(INTEGRATION_TEST) -tags $(TAGS),platform -run $(call tests,integration,PostgresOfReleases) .
+
+.PHONY: test-requests
+test-requests: build ## send every API operation its largest input, in a cgroup if run as root (needs redis-server)
+	$(INSTALL) redis-server
+	$(INTEGRATION_TEST) -tags $(TAGS),platform -run $(REQUESTS) ./platform
 
 .PHONY: test-embedding
 test-embedding: ## test Weft behind chi, gin and echo, and the Go example through failures of Postgres and a kill

@@ -57,6 +57,7 @@ WITH_TOOLS = $(call tests,integration,AdminPage Browser Compression Editor Timel
 WITH_REDIS = $(call tests,integration,ClientOnThreeNodes\b RestoreDrill\b StoresOfReleases\b WebhooksOutliveNodesAndRedis\b)
 ORDINARY   = $(call tests,integration,OrdinaryUse)
 ATTACKS    = $(call tests,integration,Attacks Memory Unauthenticated)
+REQUESTS   = $(call tests,integration/platform,NoRequestKills)
 MACOS      = $(call tests,$(TOOLS),CompilesForMacOS)
 GO_INSTALL = $(call tests,$(TOOLS),WithoutACheckout)
 FAULTS     = $(call tests,$(DOCKER_TESTS),Faults Crowd Herd Drain SharedRooms)

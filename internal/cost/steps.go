@@ -86,7 +86,7 @@ func (d Document) Create() int {
 	keys, fields := max(d.State.Keys, d.timestamps.Keys), max(d.State.Fields, d.timestamps.Fields)
 	stored := d.State.Stored() + perKey*(keys-d.State.Keys) + perField*(fields-d.State.Fields) + d.other
 	readBack := d.State.Bytes + max(d.timestamps.Bytes, perStampedKey*keys+perStamp*fields) + d.Parse()
-	readBack -= 2 * (d.State.Bytes + d.timestamps.Bytes) // the request's body and text are gone by then
+	readBack -= d.State.Bytes + d.timestamps.Bytes // the request's body is gone by then
 	return max(d.Parse(), stored+max((1+logCopies)*(d.State.Bytes+d.timestamps.Bytes), perTombstone*keys, readBack))
 }
 
