@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/request"
@@ -124,7 +125,7 @@ func (n *Node) awaitSpace(ctx context.Context, server *redishealth.Server, appen
 		if release, ok := server.Claim(appended, stored, saveTime); ok {
 			return release, nil
 		}
-		if !flow.Sleep(ctx, spacePollInterval, nil) {
+		if cost.StandBy(ctx); !flow.Sleep(ctx, spacePollInterval, nil) {
 			n.stats.refusedForSpace.Store(new(time.Now()))
 			return nil, &room.NotAsked{Why: driver.ErrRedisShort}
 		}

@@ -271,7 +271,7 @@ func (b *backend) largest(what, method, path string, build input, headers ...str
 		shrink := 0.7
 		if need := neededMiB.FindStringSubmatch(text); need != nil { // get close to what just fits
 			mib, _ := strconv.ParseFloat(need[1], 64)
-			shrink = min(0.95, 0.9*(requestsLimit>>20)/mib)
+			shrink = min(0.95, 0.95*(requestsLimit>>20)/mib)
 		}
 		size *= shrink
 	}

@@ -28,7 +28,7 @@ type claim struct {
 	mu      sync.Mutex
 	held    int    // for as long as the request lasts
 	release func() // of the current step; may be nil
-	leave   func() // of [budget.Budget.Enter]; nil before the first reservation
+	leave   func() // of [budget.Budget.Enter]; nil until the next reservation
 	ended   bool
 }
 
@@ -46,11 +46,9 @@ func Begin(ctx context.Context, b *budget.Budget, resident func() int) (_ contex
 	c := &claim{budget: b, resident: resident}
 	return context.WithValue(ctx, claimKey{}, c), func() {
 		c.mu.Lock()
-		if c.ended = true; c.leave != nil {
-			c.leave()
-		}
+		c.ended = true
 		c.mu.Unlock()
-		c.replace(nil)
+		c.standBy()
 	}
 }
 
@@ -116,6 +114,24 @@ func IsRefusal(err error) bool {
 func Release(ctx context.Context) {
 	if c := claimOf(ctx); c != nil {
 		c.replace(nil)
+	}
+}
+
+// StandBy is like [Release], and also lets background work go ahead. It belongs before a wait that may be long, or that
+// background work ends.
+func StandBy(ctx context.Context) {
+	if c := claimOf(ctx); c != nil {
+		c.standBy()
+	}
+}
+
+func (c *claim) standBy() {
+	c.replace(nil)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.leave != nil {
+		c.leave()
+		c.leave = nil
 	}
 }
 

@@ -75,6 +75,7 @@ func (w *write) applyWithinLimits() bool {
 	s := w.room
 	edit := document.Edit{Patches: &w.Document, Now: s.now, TombstoneTTL: s.limits.TombstoneTTL, OmitsUnknown: w.mayUpdateRejected()}
 	edit.KeepsText = w.restores // the room has built that text itself
+	edit.MayRepeat = w.session != nil
 	if s.limits.has(withAuthors) && len(w.Document.Patches) > 0 {
 		edit.Authors, edit.Reassigns = w.authors, w.authors != nil
 		edit.Authors.AddNew(s.doc, &w.Document, w.author)

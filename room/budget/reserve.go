@@ -24,7 +24,7 @@ var ErrShort = errors.New("the node has no memory left for something of that siz
 
 // TooLargeError means that a request would not fit even if the process had nothing else in memory.
 type TooLargeError struct {
-	Need  int64 // an estimate, in bytes; 0 if the request was not read to its end
+	Need  int64 // an estimate of the limit that it needs, in bytes; 0 if the request was not read to its end
 	Limit int64 // of the process
 }
 
@@ -33,7 +33,7 @@ func (e *TooLargeError) Error() string {
 	if e.Need == 0 {
 		return fmt.Sprintf("this is too large for a node with a memory limit of %d MiB", e.Limit/mib)
 	}
-	return fmt.Sprintf("this needs about %d MiB, which is too much for a node with a memory limit of %d MiB", e.Need/mib, e.Limit/mib)
+	return fmt.Sprintf("this needs about %d MiB, which is too much for a node with a memory limit of %d MiB", e.Need/mib+1, e.Limit/mib)
 }
 
 // reservations is the memory that requests are about to allocate.
@@ -90,7 +90,7 @@ func (b *Budget) TryReserve(held, more int) (release func(), err error) {
 		return func() {}, nil
 	}
 	if need := int64(held) + int64(more); need > b.limit-b.idle() {
-		return nil, &TooLargeError{Need: need, Limit: b.limit}
+		return nil, &TooLargeError{Need: need + b.idle(), Limit: b.limit}
 	}
 	if b.collected.Load() != 0 {
 		b.sample()

@@ -22,7 +22,7 @@ func TestLoneReservationStaysWithinTheLimit(t *testing.T) {
 	b := budget.New(100 * mib)
 	for _, c := range [][2]int{{0, 90 * mib}, {50 * mib, 40 * mib}} {
 		_, err := b.Reserve(t.Context(), c[0], c[1])
-		if !errors.As(err, new(*budget.TooLargeError)) || !strings.Contains(err.Error(), "90 MiB") || !strings.Contains(err.Error(), "100 MiB") {
+		if !errors.As(err, new(*budget.TooLargeError)) || !strings.Contains(err.Error(), "103 MiB") || !strings.Contains(err.Error(), "100 MiB") {
 			t.Errorf("holding %d, and %d more: %v", c[0], c[1], err)
 		}
 	}

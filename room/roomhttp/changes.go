@@ -120,7 +120,7 @@ func (a *api) reserveDiff(x *exchange, since int64, of room.Info) (free func(), 
 	}
 	return func() {
 		sent()
-		cost.Release(x.r.Context())
+		cost.StandBy(x.r.Context())
 	}, err
 }
 

@@ -131,7 +131,7 @@ func (a *api) resident(id string) int {
 // memoryProblem returns the response for a request that does not fit, or nil if err is another error.
 func (a *api) memoryProblem(err error) *Problem {
 	if never, ok := errors.AsType[*budget.TooLargeError](err); ok {
-		return problem(http.StatusRequestEntityTooLarge, "%s (%s); nothing has changed. Ask for less at once, or give the node more memory", never.Error(), a.spell(setting.MemoryLimit))
+		return problem(http.StatusRequestEntityTooLarge, "%s: raise %s, or ask for less at once; nothing has changed", never.Error(), a.spell(setting.MemoryLimit))
 	}
 	if !errors.Is(err, budget.ErrShort) {
 		return nil

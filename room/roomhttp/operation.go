@@ -114,7 +114,7 @@ func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
 		ctx, end := a.beginClaim(x)
 		defer end()
 		x.r = x.r.WithContext(ctx)
-		noted.beforeBody = func() { cost.Release(ctx) } // a slow reader must not keep others waiting
+		noted.beforeBody = func() { cost.StandBy(ctx) } // a slow reader must not keep others waiting
 	}
 	err := a.allow(x)
 	if err == nil && !tracked.Admitted && o.writes() { // the rooms are about to close, which would leave its outcome unknown

@@ -21,6 +21,8 @@ type Edit struct {
 	OmitsUnknown bool
 	// KeepsText means that nobody changes or reuses the text of Patches, so the journal needs no copy.
 	KeepsText bool
+	// MayRepeat means that the same components may be updated again at once, as in a drag. They then stay unpacked.
+	MayRepeat bool
 }
 
 // Commit applies an edit under the next timestamp, and records it in the journal. It removes updates to deleted
@@ -31,6 +33,7 @@ func (d *Document) Commit(e *Edit) bool {
 	d.noteWriteTime(e.Now, e.TombstoneTTL)
 	d.timestamp, d.updatedDead, d.updatedUnknown = d.Next(), false, false
 	d.Journal.beginChange()
+	d.mayRepeat = e.MayRepeat
 	if !d.Apply(e.Patches, d.timestamp) {
 		return false
 	}
@@ -85,7 +88,7 @@ func (d *Document) apply(entries protocol.ComponentPatches, timestamp int64) boo
 		if !known {
 			at = uint32(d.Len())
 		}
-		if isBulk {
+		if isBulk && (p.Exists != protocol.Updates || !d.mayRepeat) {
 			d.packBeforeWrite(at)
 		}
 		c := d.writable(at, known, p.Key, timestamp)

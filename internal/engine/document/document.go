@@ -47,6 +47,7 @@ type Document struct {
 	order         *keyOrder // shared with snapshots; nil until there is one, and after keys have moved
 
 	updatedDead    bool // the last change had an update to a deleted component
+	mayRepeat      bool // of the last edit
 	updatedUnknown bool // the last change had an update to a component that the document has never had
 
 	inSavepoint bool    // may be rolled back

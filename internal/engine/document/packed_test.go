@@ -152,16 +152,22 @@ func TestAPasteIsPackedAtOnce(t *testing.T) {
 
 func TestABulkEditLeavesMostComponentsPacked(t *testing.T) {
 	d := New()
-	for _, value := range []string{`{"_exists":true,"x":1}`, `{"x":2}`, `{"_exists":false}`, `{"_exists":true,"x":3}`} {
+	commit := func(value string, mayRepeat bool) {
 		var entries []string
 		for i := range bulkEntries {
 			entries = append(entries, fmt.Sprintf(`"%d/block":%s`, i, value))
 		}
-		d.Commit(&Edit{Patches: enginetest.Patches(t, "{"+strings.Join(entries, ",")+"}")})
+		d.Commit(&Edit{Patches: enginetest.Patches(t, "{"+strings.Join(entries, ",")+"}"), MayRepeat: mayRepeat})
 		recount(t, d)
+	}
+	for _, value := range []string{`{"_exists":true,"x":1}`, `{"x":2}`, `{"_exists":false}`, `{"_exists":true,"x":3}`} {
+		commit(value, false)
 	}
 	if n, least := countPacked(d), bulkEntries/pageLen*(pageLen-bulkWrites); n < least {
 		t.Errorf("%d components are packed, want at least %d", n, least)
+	}
+	if commit(`{"x":4}`, true); countPacked(d) > 0 {
+		t.Errorf("%d components are packed during a drag", countPacked(d))
 	}
 }
 

@@ -44,8 +44,7 @@ func (d *Document) packNewPages(first int) {
 }
 
 // A patch with bulkEntries entries leaves at most bulkWrites of a page's components unpacked. Otherwise a restore, or an
-// edit of everything, would leave the whole document unpacked, at more than twice its size. Dragging a large selection stays
-// below the threshold, since each move would unpack it again.
+// edit of everything, would leave the whole document unpacked, at more than twice its size.
 const bulkEntries, bulkWrites = 4096, 4
 
 // packBeforeWrite is called before a bulk patch writes the component at a position, which may be a new one.
