@@ -85,9 +85,9 @@ func (d Document) Create() int {
 	const perTombstone, perStampedKey, perStamp = 260, 48, 16
 	keys, fields := max(d.State.Keys, d.timestamps.Keys), max(d.State.Fields, d.timestamps.Fields)
 	stored := d.State.Stored() + perKey*(keys-d.State.Keys) + perField*(fields-d.State.Fields) + d.other
-	readBack := d.State.Bytes + max(d.timestamps.Bytes, perStampedKey*keys+perStamp*fields) + d.Parse()
-	readBack -= d.State.Bytes + d.timestamps.Bytes // the request's body is gone by then
-	return max(d.Parse(), stored+max((1+logCopies)*(d.State.Bytes+d.timestamps.Bytes), perTombstone*keys, readBack))
+	// The stored text takes the place of the request's body, and is longer only by the timestamps that the body lacks.
+	readBack := d.Parse() + max(0, perStampedKey*keys+perStamp*fields-d.timestamps.Bytes)
+	return stored + max((1+logCopies)*(d.State.Bytes+d.timestamps.Bytes), perTombstone*keys, readBack)
 }
 
 // ParseAny is like [Document.Parse] for a snapshot from anywhere.

@@ -15,15 +15,23 @@ import (
 // version like any creation. Reading the singleton first is enough, since it disappears only with its room.
 func (h Host) inspectWrite(ctx context.Context, room string, patches []byte, set *rules.Set) ([]rules.Violation, error) {
 	found, ifMissing := policy.InspectPatches(patches, set)
+	if len(ifMissing) == 0 {
+		return found, nil
+	}
+	keys := make([]string, len(ifMissing))
+	for i, v := range ifMissing {
+		keys[i] = v.Key
+	}
+	s, err := h.Document(ctx, room, keys)
+	if errors.Is(err, request.ErrNoRoom) {
+		return found, nil // the write says so
+	}
+	if err != nil {
+		return nil, err
+	}
+	singletons := document.Open(s)
 	for _, v := range ifMissing {
-		s, err := h.Document(ctx, room, []string{v.Key})
-		if errors.Is(err, request.ErrNoRoom) {
-			break // the write says so
-		}
-		if err != nil {
-			return nil, err
-		}
-		if document.Open(s).Live(protocol.AppendQuoted(nil, v.Key)) == nil {
+		if singletons.Live(protocol.AppendQuoted(nil, v.Key)) == nil {
 			found = append(found, v)
 		}
 	}
