@@ -1,5 +1,5 @@
 # Weft. `make run` serves the playground, `make test` runs the tests.
-# `make help` lists the rest, which are in make/.
+# `make help` lists the everyday targets, which are in this file. `make help-all` adds those in make/.
 
 # The options are not in .SHELLFLAGS, which macOS's make 3.81 ignores.
 SHELL := /bin/bash -eu -o pipefail
@@ -9,9 +9,14 @@ include $(MAKE_DIR)/variables.mk
 
 ##@ Everyday work
 
-.PHONY: help
-help: ## list the targets
-	@awk -F ':.*## ' '/^##@ / { print "\n" substr($$0, 5) } /^[a-z0-9-]+:.*## / { printf "  %-21s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+LIST_TARGETS = awk -F ':.*\#\# ' '/^\#\#@ / { print "\n" substr($$0, 5) } /^[a-z0-9-]+:.*\#\# / { printf "  %-21s%s\n", $$1, $$2 }'
+
+.PHONY: help help-all
+help: ## list the everyday targets
+	@$(LIST_TARGETS) $(firstword $(MAKEFILE_LIST))
+
+help-all: ## list all targets: single tests, benchmarks, generators and releases
+	@$(LIST_TARGETS) $(MAKEFILE_LIST)
 
 # History needs an archive, so `make run` has one in ./archive unless a variable chooses the storage.
 OWN_STORAGE = $(WEFT_ARCHIVE_URL)$(WEFT_ARCHIVE_URL_FILE)$(WEFT_DATA_DIR)$(WEFT_STORE)$(WEFT_REDIS_URL)$(WEFT_REDIS_URL_FILE)$(WEFT_CONFIG)

@@ -29,7 +29,7 @@ func ExamineLayout(ctx context.Context, o *redis.UniversalOptions, prefix string
 	if err != nil || r.Text == "" {
 		return nil, redishealth.ExplainAt(ctx, o, err)
 	}
-	r.About, r.Text = "layout", r.Text+"; see docs/reference/old-upgrades.md#a-cluster-of-01"
+	r.About, r.Text = "layout", r.Text+"; see docs/upgrading.md#a-cluster-of-01"
 	return []Remark{r}, nil
 }
 

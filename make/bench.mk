@@ -23,9 +23,6 @@ bench-cluster: build ## measure a cluster's acks, and a node that hangs: two par
 bench-scale: build $(NODE_TESTS)/node_modules/.package-lock.json ## find the users that a core and 1 to 4 nodes hold, and play failures (two hours; BENCH='--only core --rounds 1' takes ten minutes and needs no cgroups)
 	cd integration && $(INSTALL) redis-server postgres -- $(BENCH_SCALE) --chart $(abspath $(OUT))/scale.svg $(BENCH)
 
-.PHONY: bench-capacity
-bench-capacity: bench-scale ## the former name of bench-scale
-
 .PHONY: bench-archive
 bench-archive: build ## benchmark a cluster with and without an archive (BENCH='--help' for options)
 	cd integration && go run ./bench archive --weft $(abspath $(BIN)) $(BENCH)

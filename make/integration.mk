@@ -26,9 +26,6 @@ test-windows: $(call program,windows-amd64) $(NPM_LIBRARY) ## run one node of th
 	$(INSTALL) wine gcc
 	cd $(NPM_SOURCE) && WEFT_EXE='$(abspath $<)' $(WINE) node_modules/.bin/jiti test/wine.test.ts
 
-.PHONY: test-integration
-test-integration: test-deps test-client test-cluster test-browser test-monitoring ## run test-client, test-cluster, test-browser and test-monitoring
-
 .PHONY: test-browser
 test-browser: test-deps build ## test the pages in Chromium, the generated schemas and the manual's tour
 	$(INTEGRATION_TEST) -run $(WITH_TOOLS) .

@@ -18,9 +18,6 @@ test-linker: $(BIN) ## check that the linker has dropped the methods that the bi
 	  exit 1; \
 	fi
 
-.PHONY: test-go
-test-go: test-race test-engine ## run test-race and test-engine
-
 # Under the race detector, the packages that start whole clusters run apart and with few partitions. test-valkey runs
 # package cluster with all of them.
 RACE_TEST      = CGO_ENABLED=1 go test -race -shuffle=on -timeout 30m

@@ -131,7 +131,7 @@ func (m *migration) refuseOldNodes(ctx context.Context) error {
 		return err
 	}
 	return redishealth.Unfit("nodes of release 0.1 are running under the prefix %q in Redis (%d, such as %q), and this release cannot share a cluster with them: "+
-		"stop all of them, then start this node again, and it migrates their rooms; see docs/reference/old-upgrades.md#a-cluster-of-01", m.Prefix, len(nodes), gossip.NameOf(nodes[0]))
+		"stop all of them, then start this node again, and it migrates their rooms; see docs/upgrading.md#a-cluster-of-01", m.Prefix, len(nodes), gossip.NameOf(nodes[0]))
 }
 
 // retry converts the rooms that were unreadable, if they have been repaired. It needs their
@@ -146,7 +146,7 @@ func (m *migration) retry(ctx context.Context) error {
 		return err
 	}
 	if len(running) > 0 {
-		m.Log.Error("rooms of release 0.1 were unreadable and stay closed, among them this one; see docs/reference/old-upgrades.md#a-cluster-of-01", "count", left.Rooms, "room", left.Example)
+		m.Log.Error("rooms of release 0.1 were unreadable and stay closed, among them this one; see docs/upgrading.md#a-cluster-of-01", "count", left.Rooms, "room", left.Example)
 		return nil
 	}
 	return m.locked(ctx, func(ctx context.Context) error {

@@ -132,7 +132,7 @@ func (p *partition) convertRooms(ctx context.Context, key string) error {
 		for _, id := range ids {
 			switch err := p.convertRoom(ctx, id); {
 			case errors.Is(err, room.ErrBadSnapshot):
-				p.Log.Error("a room of release 0.1 is unreadable; it stays closed, and its keys and log are kept; see docs/reference/old-upgrades.md#a-cluster-of-01",
+				p.Log.Error("a room of release 0.1 is unreadable; it stays closed, and its keys and log are kept; see docs/upgrading.md#a-cluster-of-01",
 					"room", id, "at", p.old.RoomKey(p.fence.Partition, roomkey.Checkpoint, id), "error", err)
 				if err := errors.Join(p.Client.SAdd(ctx, p.keys.Unmigrated(), p.fence.Partition).Err(), p.Client.ZAdd(ctx, unreadable, redis.Z{Member: id}).Err()); err != nil {
 					return err
