@@ -1,4 +1,4 @@
-// The page of these tests: the real editor, connected as docs/browser.md says. It changes boards and users without a reload.
+// The page of these tests: the real editor, connected as docs/woven-canvas.md says. It changes boards and users without a reload.
 
 import * as weft from '../../../../npm/dist/browser'
 import { WovenCanvas } from '../../../../docs/examples/editor/node_modules/@woven-canvas/vue/build'

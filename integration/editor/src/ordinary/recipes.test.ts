@@ -1,4 +1,4 @@
-// The React and Vue recipes of docs/browser.md, as they are printed, under Vite's development server. TestOrdinaryUse runs this.
+// The React and Vue recipes of the manual, as they are printed, under Vite's development server. TestOrdinaryUse runs this.
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
@@ -16,7 +16,7 @@ import { startBackend, startSite } from './site'
 import type { User } from './user'
 
 const repository = resolve('../..')
-const manual = readFileSync(join(repository, 'docs/browser.md'), 'utf8')
+const manual = ['docs/browser.md', 'docs/woven-canvas.md'].map((page) => readFileSync(join(repository, page), 'utf8')).join('')
 
 /** By folder of node_modules, the packages that an app takes from there. */
 const packages = {
@@ -27,7 +27,7 @@ const packages = {
 /** Returns the manual's block of code whose first line names a file. */
 function recipe(name: string): string {
   const block = [...manual.matchAll(/^```\w+\n(.*?)^```$/gms)].find(([, code]) => code.split('\n')[0].includes(name))
-  assert.ok(block, `docs/browser.md has no ${name}`)
+  assert.ok(block, `the manual has no ${name}`)
   return block[1]
 }
 
