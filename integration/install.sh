@@ -35,7 +35,6 @@ describe() {
   fake-gcs-server) module=github.com/fsouza/fake-gcs-server exact=1.56.1 ask=-help ;;
   golangci-lint) conda=golangci-lint exact=2.12.2 module=github.com/golangci/golangci-lint/v2/cmd/golangci-lint ;;
   helm) conda=kubernetes-helm least=4.2 ask=version ;;
-  helm-docs) conda=helm-docs exact=1.14.2 ;;
   kubectl) conda=kubernetes-client least=1.34 ask='version --client' ;;
   kube*) conda=kubernetes-server least=1.34 ;;
   nginx) conda=nginx least=1.30 ask=-v folder=sbin ;; # Debian's cannot follow a name to a new address

@@ -27,12 +27,12 @@ KUBE_PROGRAMS := kube-apiserver kube-controller-manager kube-scheduler kubelet k
 
 .PHONY: programs
 programs: ## install the programs of `make test-long` from Debian and conda-forge
-	$(INSTALL) busybox caddy chromium curl docker docker-compose firefox-esr gcc golangci-lint haproxy helm-docs nginx openssl pgbouncer postgres \
+	$(INSTALL) busybox caddy chromium curl docker docker-compose firefox-esr gcc golangci-lint haproxy nginx openssl pgbouncer postgres \
 	  prometheus traefik WebKitWebDriver Xvfb $(KUBE_PROGRAMS)
 
 .PHONY: release-programs
 release-programs: ## install the programs of `make test-release` from Debian and conda-forge
-	$(INSTALL) helm helm-docs redis-server valkey-server weed
+	$(INSTALL) helm redis-server valkey-server weed
 
 .PHONY: s3-server
 s3-server: ## install the server that stands in for S3

@@ -19,10 +19,6 @@ pictures: test-deps build ## retake the manual's screenshots of the admin page a
 	cp integration/screenshots/admin-390-dark.png $(ADMIN_PAGE)/phone.png
 	cp integration/screenshots/playground-three.png $(PLAYGROUND)/picture.png
 
-.PHONY: chart-docs
-chart-docs: ## generate the chart's README from its template and values.yaml
-	$(CHART_TEST) -run $(call tests,$(CHART_TESTS),ReadmeIsCurrent) . -update
-
 .PHONY: alerts
 alerts: ## generate docs/examples/alerts.yaml from the chart's alerts
 	cd integration && go test -count=1 -run $(call tests,integration/monitoring,ExampleAlertsAreCurrent) ./monitoring -update

@@ -51,7 +51,7 @@ auth:
   # -- Key within that Secret.
   jwtSecretKey: jwt-secret
   # -- URL of a JSON Web Key Set for verifying tokens. A URL with a password belongs in a Secret: see
-  # [Secrets](#secrets).
+  # "Secrets" in README.md.
   jwksUrl: ""
   # -- URL called to authorize each client. A URL with a password belongs in a Secret.
   webhookUrl: ""
@@ -103,7 +103,7 @@ redis:
 
 # The bucket, database or folder that keeps the documents: set url or existingSecret.
 archive:
-  # -- Where the archive is, such as `s3://bucket/prefix?region=eu-west-1`; see [The archive](#the-archive). A URL with
+  # -- Where the archive is, such as `s3://bucket/prefix?region=eu-west-1`; see "The archive" in README.md. A URL with
   # a password belongs in a Secret.
   url: ""
   # -- Secret that holds the URL instead.
@@ -160,7 +160,7 @@ webhooks:
 
 # What a document may hold; see docs/rules.md. Nodes reload both without a restart.
 rules:
-  # -- (string) The [rules file](../../docs/rules.md), as text (`--set-file rules.content=rules.yaml`) or as a mapping. A mapping loses the order of roles, which matters if a token lists several.
+  # -- The rules file (docs/rules.md), as text (`--set-file rules.content=rules.yaml`) or as a mapping. A mapping loses the order of roles, which matters if a token lists several.
   content: null
   # -- The text of the file that the rules name with `schema: schema.json` (`--set-file rules.schema=schema.json`).
   schema: ""
@@ -174,13 +174,13 @@ strategy:
   # -- `RollingUpdate`, or `Recreate`, which stops all nodes first.
   type: RollingUpdate
   rollingUpdate:
-    # -- How many new pods start at once. With [all of them](#why-a-deployment-and-why-all-new-pods-at-once), each client reconnects once.
+    # -- How many new pods start at once. With all of them, each client reconnects once.
     maxSurge: 100%
     # -- How many old pods may stop before their replacements are ready.
     maxUnavailable: 0
 
 # -- How long a new pod must be ready before an old one stops (`mode: cluster`). Raise it if the load balancer
-# [takes longer](#load-balancers) to register a pod.
+# takes longer to register a pod.
 minReadySeconds: 10
 
 drain:
@@ -201,8 +201,8 @@ preStopSeconds: null
 terminationGracePeriodSeconds: null
 
 loadBalancer:
-  # -- Load balancer in front of Weft: `generic`, `alb`, `nlb`, `gke`, `envoy` or `nginx`; see [Load
-  # balancers](#load-balancers).
+  # -- Load balancer in front of Weft: `generic`, `alb`, `nlb`, `gke`, `envoy` or `nginx`; see "Load
+  # balancers" in README.md.
   profile: generic
   # -- Send all clients of a room to one node, which is faster; for the `nginx` profile with an Ingress.
   hashOnRoom: false
@@ -269,7 +269,7 @@ autoscaling:
   minReplicas: 3
   # -- Maximum number of nodes.
   maxReplicas: 10
-  # -- Target for [how near a node is to refusing clients](#scaling), such as 60. It needs a custom metrics adapter; 0
+  # -- Target for how near a node is to refusing clients, such as 60. It needs a custom metrics adapter; 0
   # disables scaling by saturation.
   targetSaturationPercentage: 0
   # -- Target rate of received messages per node, which needs a custom metrics adapter;

@@ -1,53 +1,37 @@
 package chart
 
 import (
-	"flag"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
 )
 
-var update = flag.Bool("update", false, "write the chart's README")
+// TestEveryValueIsExplained checks that each value, or a mapping around it, has a comment that begins with "# --".
+func TestEveryValueIsExplained(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(chartDir, "values.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file yaml.Node
+	if err := yaml.Unmarshal(text, &file); err != nil {
+		t.Fatal(err)
+	}
+	checkComments(t, "", file.Content[0])
+}
 
-// TestReadmeIsCurrent checks that the chart's README matches what helm-docs generates from its
-// template and values.yaml, and that every value is documented.
-func TestReadmeIsCurrent(t *testing.T) {
-	dir := t.TempDir()
-	for _, name := range []string{"Chart.yaml", "values.yaml", "README.md.gotmpl"} {
-		text, err := os.ReadFile(filepath.Join(chartDir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	run := exec.Command("helm-docs", "--chart-search-root", dir, "--sort-values-order", "file", "--log-level", "warning")
-	if out, err := run.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	want, err := os.ReadFile(filepath.Join(dir, "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(chartDir, "README.md")
-	if *update {
-		if err := os.WriteFile(path, want, 0o644); err != nil { //nolint:gosec // everybody may read it
-			t.Fatal(err)
-		}
-	}
-	got, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(got) != string(want) {
-		t.Error("the chart's README is out of date: run `make chart-docs`")
-	}
-	for line := range strings.SplitSeq(string(got), "\n") {
-		if strings.HasPrefix(line, "| `") && strings.HasSuffix(line, "|  |") {
-			t.Errorf("not explained: %s", line)
+func checkComments(t *testing.T, at string, mapping *yaml.Node) {
+	t.Helper()
+	for i := 0; i < len(mapping.Content); i += 2 {
+		key, value := mapping.Content[i], mapping.Content[i+1]
+		switch {
+		case strings.Contains(key.HeadComment, "# -- "):
+		case value.Kind == yaml.MappingNode && len(value.Content) > 0:
+			checkComments(t, at+key.Value+".", value)
+		default:
+			t.Errorf("values.yaml does not explain %s%s", at, key.Value)
 		}
 	}
 }
