@@ -91,9 +91,23 @@ func (n *Node) announcedFindings() []driver.Finding {
 	return nil
 }
 
-// findings implements [driver.Host.Findings]. While Redis is away, that is the cluster's only finding, since the others
+// findings implements [driver.Host.Findings].
+func (n *Node) findings(ctx context.Context) []driver.Finding {
+	return withoutConsequences(n.gatherFindings(ctx))
+}
+
+// withoutConsequences leaves out the archive while nothing is saved. Archiving needs Redis too, so its error would
+// point to the wrong place.
+func withoutConsequences(found []driver.Finding) []driver.Finding {
+	if !slices.ContainsFunc(found, func(f driver.Finding) bool { return f.Effect == driver.NotSaved }) {
+		return found
+	}
+	return slices.DeleteFunc(found, func(f driver.Finding) bool { return f.Effect == driver.ArchiveBehind })
+}
+
+// gatherFindings asks all nodes. While Redis is away, that is the cluster's only finding, since the others
 // would be its consequences or out of date.
-func (n *Node) findings(ctx context.Context) (list []driver.Finding) {
+func (n *Node) gatherFindings(ctx context.Context) (list []driver.Finding) {
 	i := n.current.Load()
 	isFull := len(i.Headroom.Full()) > 0
 	owners, err := n.Owners(ctx)

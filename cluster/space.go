@@ -36,7 +36,7 @@ func leavesCold(q *request.Request) bool {
 	return q.Kind == request.AskRead || q.Kind == request.AskBans || q.Kind == request.AskArchive || q.Kind == request.AskSay || q.DryRun
 }
 
-// neverWaits reports whether a request deletes, erases or bans.
+// neverWaits reports whether a request deletes, erases or bans, and so must not wait for space.
 func neverWaits(ctx context.Context, q *request.Request) bool {
 	bans := q.For > 0 && (q.Kind == request.AskBan || q.Kind == request.AskModerate && q.Measure.Ban)
 	return bans || q.Kind.Unguarded() == request.AskDelete || isErasure(ctx)
@@ -53,13 +53,15 @@ func (n *Node) claimSpace(ctx context.Context, id string, q *request.Request) (r
 	case nothingGoesCold && q.TakesSpace() && server.Scarce(appended):
 		n.stats.refusedForSpace.Store(new(time.Now()))
 		return nil, room.ErrNoSpace
-	case nothingGoesCold, leavesCold(q), neverWaits(ctx, q):
+	case nothingGoesCold, leavesCold(q):
 		return func() {}, nil
 	case server.MaxMemory() == 0 && !server.Full(): // nothing is known about its limit
 		return func() {}, nil
 	}
 	stored, isCold := n.coldSize(ctx, id)
 	switch {
+	case neverWaits(ctx, q):
+		return n.overdraw(ctx, server, id, stored)
 	case !isCold && !q.TakesSpace(), appended+stored == 0:
 		return func() {}, nil
 	case !server.CouldHold(appended, stored):
@@ -76,15 +78,21 @@ func (n *Node) claimSpaceToJoin(ctx context.Context, id, session string) (releas
 	return n.claimSpace(ctx, id, &request.Request{Kind: request.AskInfo})
 }
 
+// lacksCheckpoint reports whether Redis answers that it has no checkpoint of a room.
+func (n *Node) lacksCheckpoint(ctx context.Context, id string) bool {
+	positions, err := n.current.Load().store.Positions(ctx, replog.PartitionOf(id), []string{id})
+	return err == nil && positions[0] == ""
+}
+
 // isCold reports whether a room is nowhere but in the archive, if it exists at all.
 func (n *Node) isCold(ctx context.Context, id string) (bool, error) {
 	i := n.current.Load()
 	if i.archiver == nil {
 		return false, nil
 	}
-	if positions, err := i.store.Positions(ctx, replog.PartitionOf(id), []string{id}); err != nil || positions[0] != "" {
+	if !n.lacksCheckpoint(ctx, id) { // after an error, the log waits for Redis
 		n.outlines.Remove(id)
-		return false, nil //nolint:nilerr // the log waits for Redis
+		return false, nil
 	}
 	// Its owner has it without a checkpoint if Redis has just lost that.
 	r, err := i.edge.UrgentQuery(ctx, replog.Item{Kind: replog.ItemPeek, Room: id})
@@ -102,8 +110,7 @@ func (n *Node) querySessions(ctx context.Context, it replog.Item) (*replog.Reply
 // coldSize reports whether a room is missing from Redis, and then returns its size in the archive. What cannot be read counts
 // as nothing, since the request itself then fails or waits.
 func (n *Node) coldSize(ctx context.Context, id string) (bytes int64, isCold bool) {
-	positions, err := n.current.Load().store.Positions(ctx, replog.PartitionOf(id), []string{id})
-	if err != nil || positions[0] != "" {
+	if !n.lacksCheckpoint(ctx, id) {
 		return 0, false
 	}
 	if n.current.Load().archiver.UsesAppStorage() { // its summary would load the document
@@ -130,6 +137,18 @@ func (n *Node) awaitSpace(ctx context.Context, server *redishealth.Server, appen
 			return nil, &room.NotAsked{Why: driver.ErrRedisShort}
 		}
 	}
+}
+
+// overdraw admits a request that must not wait for space, and that brings stored bytes into Redis.
+func (n *Node) overdraw(ctx context.Context, server *redishealth.Server, id string, stored int64) (release func(), err error) {
+	if stored == 0 {
+		return func() {}, nil
+	}
+	release, ok := server.Overdraw(ctx, stored, 2*n.config.SaveInterval, func() bool { return n.lacksCheckpoint(n.ctx, id) })
+	if !ok {
+		return nil, &room.NotAsked{Why: driver.ErrRedisShort}
+	}
+	return release, nil
 }
 
 // spaceFindings reports recent refusals, which begin long before Redis is full.

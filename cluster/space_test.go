@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/filestore"
@@ -210,4 +212,28 @@ func TestLargeRequestMakesOtherNodesRoomsGoCold(t *testing.T) {
 	free := limit*5/8 - used
 	_, err = a.Create(ctx, "large", bulkRoom(t, int(free+rooms/4*roomBytes)/2)) // which Redis holds twice
 	check(t, err)
+}
+
+func TestBansInManyColdRoomsDoNotFillRedis(t *testing.T) {
+	s, ctx := newTestBackends(t), t.Context()
+	n := s.node("a", idlesQuickly, func(c *Config) { c.recentFor = always(time.Second) })
+	const rooms, roomBytes, limit = 48, 256 << 10, 32 << 20
+	document := bulkRoom(t, roomBytes)
+	for i := range rooms {
+		check(t, s.direct.Save(ctx, fmt.Sprint("r", i), document))
+	}
+	// Nothing can go cold, and there is space for only two thirds of the rooms.
+	check(t, s.redis.SetRange(ctx, "other data", limit*5/8-s.usedMemory(), "x").Err())
+	setMaxMemory(t, s.redis.Client, s.usedMemory()+limit*3/8)
+	server := n.current.Load().Headroom.Of(ctx, 0)
+	poll.Until(t, "Redis to be short", server.Short)
+
+	var bans errgroup.Group
+	for i := range rooms {
+		bans.Go(func() error { return n.Ban(ctx, fmt.Sprint("r", i), "troll", time.Hour, "") })
+	}
+	check(t, bans.Wait())
+	if used := s.usedMemory(); server.Full() || used > server.MaxMemory()*7/8 {
+		t.Errorf("Redis uses %d of %d bytes", used, server.MaxMemory())
+	}
 }

@@ -35,7 +35,7 @@ func (n *Node) findings(ctx context.Context) (list []roomhttp.Finding) {
 	defer cancel()
 	var found, past []driver.Finding
 	if host, _ := driver.HostOf(n.Host()); host.Findings != nil {
-		found = withoutConsequences(host.Findings(ctx))
+		found = host.Findings(ctx)
 		if source, ok := n.Host().(eventSource); ok {
 			past = explainAll(recentIncidents(source))
 		}
@@ -53,15 +53,6 @@ func (n *Node) findings(ctx context.Context) (list []roomhttp.Finding) {
 		list = append(list, roomhttp.Finding{Severity: severity, Effect: f.Effect.Text, Cause: f.Cause, Advice: f.Advice, Nodes: f.Nodes})
 	}
 	return list
-}
-
-// withoutConsequences leaves out the archive while a cluster saves nothing. Archiving needs Redis too, so its error would
-// point to the wrong place.
-func withoutConsequences(found []driver.Finding) []driver.Finding {
-	if !slices.ContainsFunc(found, func(f driver.Finding) bool { return f.Effect == driver.NotSaved }) {
-		return found
-	}
-	return slices.DeleteFunc(slices.Clone(found), func(f driver.Finding) bool { return f.Effect == driver.ArchiveBehind })
 }
 
 // localFindings returns the reasons why a single node's rooms are not ready, except for its state.

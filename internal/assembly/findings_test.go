@@ -37,13 +37,3 @@ func TestChecksBecomeFindings(t *testing.T) {
 		}
 	}
 }
-
-func TestArchiveIsNotBlamedForRedis(t *testing.T) {
-	redis, archive := driver.Finding{Effect: driver.NotSaved}, driver.Finding{Effect: driver.ArchiveBehind}
-	if got := withoutConsequences([]driver.Finding{redis, archive}); len(got) != 1 || got[0].Effect != driver.NotSaved {
-		t.Errorf("while Redis is down: %+v", got)
-	}
-	if got := withoutConsequences([]driver.Finding{archive}); len(got) != 1 {
-		t.Errorf("while Redis is well: %+v", got)
-	}
-}

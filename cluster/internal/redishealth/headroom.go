@@ -86,7 +86,7 @@ func (h *Headroom) server(address string) *Server {
 	defer h.mu.Unlock()
 	s := h.servers[address]
 	if s == nil {
-		s = &Server{h: h, Address: address}
+		s = &Server{h: h, Address: address, overdraft: overdraft{turn: flow.NewSemaphore(1)}}
 		s.left.Store(math.MaxInt64)
 		h.servers[address] = s
 	}

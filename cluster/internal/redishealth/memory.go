@@ -25,7 +25,8 @@ type Server struct {
 	// spent counts the bytes that this node has appended since the last poll.
 	spent atomic.Int64
 
-	refusals refusals
+	overdraft overdraft
+	refusals  refusals
 	// refusedAt is the partition of the last write that Redis refused as full. It is nil once a probe has succeeded.
 	refusedAt atomic.Pointer[int]
 

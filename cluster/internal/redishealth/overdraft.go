@@ -1,0 +1,77 @@
+package redishealth
+
+import (
+	"cmp"
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/weftsync/weft/internal/cost"
+	"github.com/weftsync/weft/internal/flow"
+)
+
+const (
+	// unknownReserve is the overdraft of a Redis that is full and hides its limit.
+	unknownReserve = 4 << 20
+	// maxOverdraftAge is how long a room counts if it does not go cold, as when a client has joined it.
+	maxOverdraftAge       = 15 * time.Second
+	overdraftPollInterval = 50 * time.Millisecond
+)
+
+// overdraft lists the rooms that were let into a Redis that had no space for them.
+type overdraft struct {
+	turn  *flow.Semaphore // its one slot keeps the requests in order, and guards the rest
+	rooms []*overdrawn    // the oldest first
+	bytes int64
+}
+
+type overdrawn struct {
+	bytes    int64
+	since    time.Time
+	answered atomic.Bool // before that, the room may still be on its way into Redis
+	isCold   func() bool
+}
+
+// Overdraw is [Server.Claim] for a request that brings a cold room into Redis, and must succeed however little memory is left.
+// Such rooms may take one reserve beyond the space. Further requests wait until earlier rooms are cold again, or ctx ends.
+// isCold may be called after the request is answered.
+func (s *Server) Overdraw(ctx context.Context, stored int64, saveTime time.Duration, isCold func() bool) (release func(), ok bool) {
+	o := &s.overdraft
+	if !o.turn.TryAcquire() {
+		if cost.StandBy(ctx); o.turn.Acquire(ctx) != nil {
+			return nil, false
+		}
+	}
+	defer o.turn.Release()
+	for {
+		if release, ok := s.Claim(0, stored, saveTime); ok {
+			return release, true
+		}
+		bytes := stored * int64(max(1, s.h.Nodes())) // the other nodes may admit as much at the same moment
+		if o.shrinkTo(cmp.Or(reserveOf(s.MaxMemory()), unknownReserve) - bytes) {
+			r := &overdrawn{bytes: bytes, since: time.Now(), isCold: isCold}
+			o.rooms, o.bytes = append(o.rooms, r), o.bytes+bytes
+			return func() { r.answered.Store(true) }, true
+		}
+		if cost.StandBy(ctx); !flow.Sleep(ctx, overdraftPollInterval, nil) {
+			return nil, false
+		}
+	}
+}
+
+// shrinkTo forgets the oldest rooms that no longer count. It reports whether the rest is within limit, or nothing is left.
+func (o *overdraft) shrinkTo(limit int64) bool {
+	for len(o.rooms) > 0 {
+		oldest := o.rooms[0]
+		if time.Since(oldest.since) < maxOverdraftAge {
+			if o.bytes <= limit {
+				return true
+			}
+			if !oldest.answered.Load() || !oldest.isCold() {
+				return false
+			}
+		}
+		o.rooms, o.bytes = o.rooms[1:], o.bytes-oldest.bytes
+	}
+	return true
+}
