@@ -10,10 +10,10 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 func withBudget(b *budget.Budget) func(*Config) { return func(c *Config) { c.Budget = b } }
@@ -35,7 +35,7 @@ func TestLongMessagesNeedMemoryAtTheOwner(t *testing.T) {
 	memory.Keep(budget.Documents, limit)
 	w.drawn("small")
 	w.sendLargeEdit("long", 300_000)
-	if why := w.closeReason(); why == nil || why.Code != protocol.CodeTryLater {
+	if why := w.closeReason(); why == nil || why.Code != wire.CodeTryLater {
 		t.Fatalf("closed with %v", why)
 	}
 	memory.Keep(budget.Documents, -limit)
@@ -54,7 +54,7 @@ func TestShortMessagesCannotExhaustOwnerMemory(t *testing.T) {
 		grower.draw(fmt.Sprint(strings.Repeat("x", 300), i))
 	}
 	poll.Until(t, "the session to be closed", func() bool { return grower.closeReason() != nil })
-	if why := grower.closeReason(); *why != protocol.CloseNoMemory {
+	if why := grower.closeReason(); *why != wire.CloseNoMemory {
 		t.Fatalf("closed with %v", why)
 	}
 	editor.drawn("small")
@@ -97,7 +97,7 @@ func TestModerationNeedsNoFreeMemory(t *testing.T) {
 	for what, do := range map[string]func() error{
 		"delete":  func() error { return n.Delete(ctx, "a", 0) },
 		"ban":     func() error { return n.Ban(ctx, "b", "w", time.Hour, "") },
-		"kick":    func() error { return n.Disconnect(ctx, "c", "s", protocol.CloseRestart) },
+		"kick":    func() error { return n.Disconnect(ctx, "c", "s", wire.CloseRestart) },
 		"regrant": func() error { return n.SetPermission(ctx, "d", "s", room.ReadOnly) },
 	} {
 		all.Go(func() {

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room/budget"
 )
 
 func TestClusterRoomsCountAgainstBudget(t *testing.T) {

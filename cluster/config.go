@@ -13,14 +13,14 @@ import (
 	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/span"
+	"github.com/weftsync/weft/internal/trace"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/journal"
-	"github.com/weftsync/weft/room/span"
-	"github.com/weftsync/weft/room/trace"
 	"github.com/weftsync/weft/room/webhook"
 )
 

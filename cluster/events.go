@@ -10,7 +10,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room/journal"
+	"github.com/weftsync/weft/internal/journal"
 )
 
 // All nodes write their events to one Redis stream, so any node can report the events of all,

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
 )
 

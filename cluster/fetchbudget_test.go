@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // Large messages stay in Redis while those fetched before them have used up their share of memory.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/testutil/hosttest"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/hosttest"
 )
 
 // The results do not depend on which node is asked or which one owns the room.

@@ -19,9 +19,9 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/journal"
 )
 
 // Join checks Redis, joins the cluster, and returns once the node is a member. ctx applies only to

@@ -11,8 +11,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // A node with low limits takes over from one with high ones that has checkpointed
@@ -40,7 +40,7 @@ func TestTakeoverWithDifferentLimits(t *testing.T) {
 
 	strict := join("strict", room.Limits{MaxDocumentBytes: 5000}, generous.current.Load().gossip.Address().String())
 	t.Cleanup(func() {
-		if err := strict.Leave(context.Background(), protocol.CloseRestart); err != nil {
+		if err := strict.Leave(context.Background(), wire.CloseRestart); err != nil {
 			t.Error(err)
 		}
 	})
@@ -60,7 +60,7 @@ func TestTakeoverWithDifferentLimits(t *testing.T) {
 	// New edits are subject to the node's own limits.
 	w.session.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true}}]}`))
 	poll.Until(t, "the socket to close", func() bool { return w.closeReason() != nil })
-	if c := w.closeReason(); c.Code != protocol.CodePolicy || !strings.HasPrefix(c.Reason, "document is full: it may have 5000 bytes") {
+	if c := w.closeReason(); c.Code != wire.CodePolicy || !strings.HasPrefix(c.Reason, "document is full: it may have 5000 bytes") {
 		t.Errorf("closed with %v", c)
 	}
 }
@@ -68,5 +68,5 @@ func TestTakeoverWithDifferentLimits(t *testing.T) {
 // discardSocket is a socket that discards everything.
 type discardSocket struct{}
 
-func (discardSocket) Send(protocol.Frame)  {}
-func (discardSocket) Close(protocol.Close) {}
+func (discardSocket) Send(wire.Frame)  {}
+func (discardSocket) Close(wire.Close) {}

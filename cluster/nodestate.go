@@ -10,8 +10,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/journal"
 )
 
 // An operator requests a state for a node through Redis, from any other node. The node polls the

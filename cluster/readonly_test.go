@@ -11,8 +11,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // The others' presence, the document and a correction may all be large. The client would get the same diffs on
@@ -26,7 +26,7 @@ func TestJoinMayNeedSeveralLargeDiffs(t *testing.T) {
 	writer.awaitFrame(`"ack"`)
 
 	reader := connectAs(t, n, "r", "reader", room.ReadOnly)
-	reader.session.Receive(fmt.Appendf(nil, `{"type":"reconnect","protocolVersion":%v,"lastTimestamp":0,"documentPatches":[{"b":{"x":1}}]}`, protocol.Version))
+	reader.session.Receive(fmt.Appendf(nil, `{"type":"reconnect","protocolVersion":%v,"lastTimestamp":0,"documentPatches":[{"b":{"x":1}}]}`, wire.Version))
 	order := []int{reader.awaitFrame(`"cursor"`), reader.awaitFrame(`[{"a"`), reader.awaitFrame(`[{"b"`), reader.awaitFrame(`"synced"`)}
 	if !slices.IsSorted(order) {
 		t.Errorf("presence, document, correction and synced came at %v", order)
@@ -46,7 +46,7 @@ func TestLongReadOnlyPatchesStayOutOfRedis(t *testing.T) {
 	}
 	long := strings.Repeat("x", 50_000)
 	reader.session.Receive(fmt.Appendf(nil, `{"type":"patch","messageId":"presence","ephemeralPatches":[{"c":{"_exists":true,"x":%q}}]}`, long))
-	reader.session.Receive(fmt.Appendf(nil, `{"type":"reconnect","protocolVersion":%v,"lastTimestamp":0,"padding":%q}`, protocol.Version, long))
+	reader.session.Receive(fmt.Appendf(nil, `{"type":"reconnect","protocolVersion":%v,"lastTimestamp":0,"padding":%q}`, wire.Version, long))
 	reader.awaitFrame(`"presence"`)
 	reader.awaitFrame(`"synced"`)
 	if size := logSize(t, n, "r"); size > 5000 {

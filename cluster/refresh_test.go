@@ -9,8 +9,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // A new token changes a session's permissions, in order with its messages. A refused token ends the
@@ -56,7 +56,7 @@ func TestTokenRefreshThroughANode(t *testing.T) {
 	refused := enter("refused")
 	refused.send(`{"type":"auth-refresh","token":"no"}`)
 	poll.Until(t, "the session to be closed", func() bool { return refused.closeReason() != nil })
-	if want := protocol.PolicyViolation("authorization failed"); *refused.closeReason() != want {
+	if want := wire.PolicyViolation("authorization failed"); *refused.closeReason() != want {
 		t.Errorf("%v", *refused.closeReason())
 	}
 	undecided := enter("undecided")
@@ -67,7 +67,7 @@ func TestTokenRefreshThroughANode(t *testing.T) {
 	w.send(`{"type":"auth-refresh","token":"hang"}`)
 	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
-	if err := n.Leave(ctx, protocol.CloseRestart); err != nil {
+	if err := n.Leave(ctx, wire.CloseRestart); err != nil {
 		t.Error(err)
 	}
 }

@@ -3,10 +3,10 @@ package cluster
 import (
 	"context"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // reserve implements [driver.Host.Reserve]. The memory is the owner's, except for a dry run in a cold room, which this node

@@ -7,10 +7,10 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // A node inherits two large rooms in one partition, and has memory for one. The waiting load must
@@ -42,7 +42,7 @@ func TestInheritedRoomEvictsAnotherInItsPartition(t *testing.T) {
 	var victim string
 	poll.Until(t, "a room to be closed", func() bool {
 		for name, w := range writers {
-			if why := w.closeReason(); why != nil && *why == protocol.CloseNoMemory {
+			if why := w.closeReason(); why != nil && *why == wire.CloseNoMemory {
 				victim = name
 			}
 		}
@@ -76,7 +76,7 @@ func TestInheritedRoomWaitsForANodeWithMemory(t *testing.T) {
 	memory.Keep(budget.Documents, limit)
 	crash(owner)
 	poll.Until(t, "the page to be closed", func() bool { return writer.closeReason() != nil })
-	if why := *writer.closeReason(); why != protocol.CloseNoMemory {
+	if why := *writer.closeReason(); why != wire.CloseNoMemory {
 		t.Fatalf("closed with %v", why)
 	}
 	_, err := successor.Connect(t.Context(), name, room.ConnectOptions{Client: "w", Socket: discardSocket{}})
@@ -110,7 +110,7 @@ func TestInheritedRoomsDoNotDisplaceOpenOnes(t *testing.T) {
 	poll.Until(t, "the room to be saved and evicted", func() bool {
 		return writer.closeReason() != nil && db.XLen(t.Context(), log).Val() == 0 && successor.Stats().Rooms == 1
 	})
-	if why := *writer.closeReason(); why != protocol.CloseNoMemory {
+	if why := *writer.closeReason(); why != wire.CloseNoMemory {
 		t.Errorf("closed with %v", why)
 	}
 	open.drawn("meanwhile")

@@ -13,8 +13,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/trace"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/trace"
 )
 
 // A reader that traces a room registers it in Redis, which all nodes poll. Each node appends the

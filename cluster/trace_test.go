@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/trace"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/trace"
 )
 
 func TestTraceShowsFramesFromAllNodes(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/weftsync/weft/integration/local"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // callRooms sends a request to the rooms API. Any answer must be a success or ask for a retry.
@@ -117,7 +117,7 @@ func TestMemoryClusterWithMoreRoomsThanFit(t *testing.T) {
 	for name, c := range clients {
 		if _, end := c.take(); end != nil {
 			closed = append(closed, name)
-			if end.Code != protocol.CodeTryLater {
+			if end.Code != wire.CodeTryLater {
 				t.Errorf("%s was closed with %v", name, end)
 			}
 		}

@@ -14,9 +14,9 @@ const module = "github.com/weftsync/weft/"
 // layers lists every package, from the bottom up. A package may import only those of earlier lines.
 // A name that ends in a slash is the folder of the names that follow it on its line.
 var layers = []string{
-	"internal/ canvas envelope flow histogram jsonequal jsonid near osfile pieces rawtcp rollback roomkey sameorigin setting shorttext transient usertext varint internal/testutil/ poll program testrand",
-	"internal/ filestore logfile overload rolename yamlfile internal/testutil/ redistest storeserver room/ budget journal protocol span trace",
-	"internal/rules",
+	"internal/ canvas flow histogram jsonequal jsonid near osfile pieces rawtcp rollback roomkey sameorigin setting shorttext transient usertext varint wire/envelope internal/testutil/ poll program testrand",
+	"internal/ budget filestore journal logfile overload rolename span trace wire yamlfile internal/testutil/ redistest storeserver",
+	"internal/engine/rules room/protocol",
 	"internal/engine/ enginetest meta patch",
 	"internal/engine/ value",
 	"internal/engine/ document",
@@ -27,7 +27,7 @@ var layers = []string{
 	"internal/ driver pacing wal writebehind",
 	"room/history",
 	"room",
-	"internal/ filehttp inflight roomfile schema1 room/ hosttest rulesfile webhook",
+	"internal/ filehttp inflight roomfile schema1 testutil/hosttest room/ rulesfile webhook",
 	"room/files",
 	"store/archive/internal/format",
 	"store/archive/internal/objects",
@@ -36,13 +36,13 @@ var layers = []string{
 	"store/archive",
 	"store/archive/internal/bucket",
 	"store/archive/internal/ azblob gcs",
-	"store/storetest store/archive/archivetest store/archive/folder store/archive/postgres store/archive/s3 room/ roomhttp webhook/queuetest",
+	"store/storetest store/archive/archivetest store/archive/folder store/archive/postgres store/archive/s3 room/roomhttp internal/testutil/queuetest",
 	"store store/archive/ internal/fixture location",
 
-	"authz/internal/ authz call",
-	"authz/ apikeys jwtauth webhook internal/authztest",
 	"authz",
-	"authz/revoke wsconn",
+	"authz/internal/ authztest call",
+	"authz/ apikeys jwtauth webhook",
+	"internal/assembly/revoke wsconn",
 
 	"cluster/internal/ clustertest format liveness peer schema",
 	"cluster/internal/ gossip redisx replog",
@@ -70,12 +70,23 @@ var forbiddenDeps = map[string][]string{
 	// Open links no cloud's SDK, and nothing whose import changes the process's default mux.
 	".":                       {"github.com/aws/", "github.com/Azure/", "golang.org/x/oauth2", "github.com/jackc/", "go.opentelemetry.io/", "net/http/pprof", "testing"},
 	"room":                    {"net"},
+	"authz":                   {"github.com/golang-jwt/"},
+	"store":                   {"github.com/redis/"},
 	"wsconn":                  {module + "store", "github.com/redis/", "go.opentelemetry.io/"},
 	"cluster":                 {module + "store", module + "authz", module + "wsconn", "go.opentelemetry.io/"},
 	"cluster/internal/gossip": {"github.com/redis/"},
 	"cluster/internal/replog": {"net", "github.com/redis/"},
 	"cluster/internal/ring":   {"github.com/redis/"},
 	"cluster/internal/owner":  {module + "cluster/internal/edge"},
+}
+
+// mayImportUpwards lists the folders of internal that build on the public packages.
+var mayImportUpwards = []string{"internal/assembly", "internal/testutil/", "internal/schema1"}
+
+// importsUpwards reports whether a package that is below the public ones depends on one of them.
+func importsUpwards(name, dep string) bool {
+	exempt := slices.ContainsFunc(mayImportUpwards, func(folder string) bool { return strings.HasPrefix(name, folder) })
+	return strings.HasPrefix(name, "internal/") && !exempt && !strings.HasPrefix(dep, module+"internal/")
 }
 
 func TestImports(t *testing.T) {
@@ -107,6 +118,9 @@ func TestImports(t *testing.T) {
 		for _, dep := range fields[1:] {
 			if under, ours := layerOf[dep]; ours && under >= layer {
 				t.Errorf("%s depends on %s, which is not in a lower layer", name, dep)
+			}
+			if _, ours := layerOf[dep]; ours && importsUpwards(name, dep) {
+				t.Errorf("%s depends on %s, which is outside internal", name, dep)
 			}
 			if slices.ContainsFunc(forbiddenDeps[name], func(x string) bool { return dep == x || strings.HasSuffix(x, "/") && strings.HasPrefix(dep, x) }) {
 				t.Errorf("%s must not depend on %s", name, dep)

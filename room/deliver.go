@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -68,7 +69,7 @@ func (r *Room) queue(s *subscriber, e *output.Effect) {
 		own = size
 	}
 	if !s.Queue(*e, size, own) {
-		r.closeLocked(s, protocol.CloseSlowConsumer)
+		r.closeLocked(s, wire.CloseSlowConsumer)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // smallDocument is the largest size for which the engine builds a diff inline.
@@ -114,7 +114,7 @@ func TestWaitingForADiffIsBounded(t *testing.T) {
 		for range 30 {
 			receive(b, `{"type":"patch","documentPatches":[{"a":{"n":"`+strings.Repeat("y", 1000)+`"}}]}`)
 		}
-		wantClosed(t, as, protocol.CloseSlowConsumer)
+		wantClosed(t, as, wire.CloseSlowConsumer)
 		if n := m.Stats().Slow; n != 1 {
 			t.Errorf("%d slow sessions", n)
 		}
@@ -149,7 +149,7 @@ func TestWaitingDiffsAreBounded(t *testing.T) {
 		for range 20 {
 			receive(a, reconnect)
 		}
-		wantClosed(t, as, protocol.CloseSlowConsumer)
+		wantClosed(t, as, wire.CloseSlowConsumer)
 	})
 }
 
@@ -157,7 +157,7 @@ func TestWaitingDiffsAreBounded(t *testing.T) {
 // gapless sequence of changes after its diff.
 func TestLargeDiffsUnderLoad(t *testing.T) {
 	m := NewManager(Config{Storage: trusted(large(t))})
-	defer m.CloseAll(context.Background(), protocol.CloseRestart)
+	defer m.CloseAll(context.Background(), wire.CloseRestart)
 	var all sync.WaitGroup
 	for range 2 {
 		writer, _ := connect(t, m, "r", "writer", ReadWrite)
@@ -274,8 +274,8 @@ func TestDiffsAreScheduledFairlyByRoom(t *testing.T) {
 // frameSocket records where the large frames that it is sent are in memory.
 type frameSocket struct{ sent map[*byte]int }
 
-func (frameSocket) Close(protocol.Close) {}
-func (s frameSocket) Send(f protocol.Frame) {
+func (frameSocket) Close(wire.Close) {}
+func (s frameSocket) Send(f wire.Frame) {
 	if text := f.Text(); len(text) > smallDocument {
 		s.sent[&text[0]]++ // the room is locked
 	}

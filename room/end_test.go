@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A briefly full disk loses no data as long as there is time to retry.
@@ -31,7 +31,7 @@ func TestCloseAllRetries(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
-		if err := m.CloseAll(ctx, protocol.CloseRestart); err != nil || storage.saved("r") != 1 {
+		if err := m.CloseAll(ctx, wire.CloseRestart); err != nil || storage.saved("r") != 1 {
 			t.Errorf("saved %d, %v", storage.saved("r"), err)
 		}
 		if took := time.Until(free); took < -time.Second || len(m.Unsaved()) != 0 {
@@ -49,7 +49,7 @@ func TestCloseAllSaysWhyAtItsDeadline(t *testing.T) {
 		receive(s, put)
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
-		if err := m.CloseAll(ctx, protocol.CloseRestart); !errors.Is(err, errDisk) {
+		if err := m.CloseAll(ctx, wire.CloseRestart); !errors.Is(err, errDisk) {
 			t.Error(err)
 		}
 	})
@@ -67,7 +67,7 @@ func TestCloseAllDoesNotWaitForever(t *testing.T) {
 	s, _ := connect(t, m, "r", "c", ReadWrite)
 	receive(s, put)
 	stuck, _ := connect(t, m, "stuck", "c", ReadWrite)
-	m.beforeApply = func(*protocol.Message) {
+	m.beforeApply = func(*wire.Message) {
 		m.beforeApply = nil
 		close(busy)
 		<-release
@@ -87,7 +87,7 @@ func TestCloseAllDoesNotWaitForever(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	closed := make(chan error, 1)
-	go func() { closed <- m.CloseAll(ctx, protocol.CloseRestart) }()
+	go func() { closed <- m.CloseAll(ctx, wire.CloseRestart) }()
 	poll.Until(t, "the idle room to be saved", func() bool { return storage.saved("r") > 0 })
 	cancel()
 	if err := <-closed; !errors.Is(err, ErrStillSaving) || storage.saved("r") != 1 {
@@ -95,7 +95,7 @@ func TestCloseAllDoesNotWaitForever(t *testing.T) {
 	}
 	close(release)
 	<-ended
-	if err := m.CloseAll(t.Context(), protocol.CloseRestart); err != nil || storage.saved("stuck") != 1 {
+	if err := m.CloseAll(t.Context(), wire.CloseRestart); err != nil || storage.saved("stuck") != 1 {
 		t.Errorf("saved %d, %v", storage.saved("stuck"), err)
 	}
 }

@@ -5,8 +5,8 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/output"
-	"github.com/weftsync/weft/internal/envelope"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/envelope"
 )
 
 // gate holds a session's messages back until the write-ahead log has the room's earlier changes.
@@ -48,7 +48,7 @@ func (r *Room) withhold(s *subscriber, e *output.Effect, after int64, edit *time
 	size := min(e.Held(), r.sending.MaxWaitingBytes/8)
 	if !s.gate.Keep(gated{*e, after, edit}, size, r.sending.MaxWaitingBytes) || e.To != "" && !s.gate.Charge(r.config.Budget, e.Held()) {
 		r.manager.stats.Slow.Add(1)
-		r.closeLocked(s, protocol.CloseSlowConsumer)
+		r.closeLocked(s, wire.CloseSlowConsumer)
 	}
 	if !r.releasing && !r.closed {
 		r.releasing = true

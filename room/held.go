@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -15,7 +16,7 @@ import (
 // maxHeldBytes bounds the held messages of all rooms.
 const maxHeldBytes = 16 << 20
 
-var closeDiskFull = protocol.Close{Code: protocol.CodeTryLater, Reason: "the server's disk is full; reconnect later"}
+var closeDiskFull = protocol.Close{Code: wire.CodeTryLater, Reason: "the server's disk is full; reconnect later"}
 
 type heldMessage struct {
 	from *subscriber
@@ -26,7 +27,7 @@ type heldMessage struct {
 func (h heldMessage) cost() int64 { return int64(len(h.text)) + 32 }
 
 // mustHoldLocked reports whether a message has to wait for space, or behind messages that do.
-func (r *Room) mustHoldLocked(from *subscriber, m *protocol.Message) bool {
+func (r *Room) mustHoldLocked(from *subscriber, m *wire.Message) bool {
 	return from.held > 0 || len(m.Document.Patches) > 0 && (len(r.held) > 0 || r.log.IsDiskFull())
 }
 
@@ -64,7 +65,7 @@ func (r *Room) releaseOldest() (released bool) {
 	r.held = r.held[1:]
 	h.from.held--
 	r.manager.heldBytes.Add(-h.cost())
-	if m, err := protocol.NewParser(r.config.Limits.Limits).Parse(h.text); err == nil { // it has been parsed before
+	if m, err := wire.NewParser(r.config.Limits.Limits).Parse(h.text); err == nil { // it has been parsed before
 		r.receiveLocked(h.from, m, time.Now())
 	}
 	return true

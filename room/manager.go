@@ -15,17 +15,18 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/span"
+	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/internal/writebehind"
-	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/history"
-	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/span"
-	"github.com/weftsync/weft/room/trace"
 )
 
 // Config configures a manager. The zero value keeps rooms in memory and uses the defaults below.
@@ -148,7 +149,6 @@ func (c Config) withDefaults() Config {
 //	// to the room. By default that is forever. Set it only if no page starts with components
 //	// of its own (initialState): such a page keeps showing those whose deletion it is not sent.
 //	TombstoneTTL time.Duration
-//	FirstRules   bool // deprecated; leave it unset
 type Limits = engine.Limits
 
 // Manager holds the live rooms of one process. It loads each room once, however many callers
@@ -183,7 +183,7 @@ type Manager struct {
 	stopServing context.CancelFunc
 
 	jitter      func(limit time.Duration) time.Duration // jitter: how early a save starts
-	beforeApply func(*protocol.Message)                 // tests break the engine here
+	beforeApply func(*wire.Message)                     // tests break the engine here
 
 	mu        sync.Mutex // taken after a room's lock, so that a busy room cannot block the others
 	rooms     map[string]*loading

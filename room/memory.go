@@ -5,13 +5,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // updateFootprint reports changes in the room's size to the budget. The caller holds the room's lock.
@@ -20,7 +20,7 @@ func (r *Room) updateFootprint() { r.weight.Set(r.config.Budget, driver.Footprin
 // grewLocked closes a session whose messages keep adding to a process that has no memory left.
 func (r *Room) grewLocked(s *subscriber, bytes int) {
 	if bytes != 0 && r.config.Budget.Grew(&s.growth, bytes) && !s.closed {
-		r.closeLocked(s, protocol.CloseNoMemory)
+		r.closeLocked(s, wire.CloseNoMemory)
 		r.leaveLocked(s, CauseLimit)
 	}
 }
@@ -198,11 +198,4 @@ func (m *Manager) expediteEvictions() int64 {
 
 // ErrNoMemory means that a room does not fit in memory alongside the others. Nothing has changed,
 // and the join or request may be retried later.
-var ErrNoMemory error = noMemory{}
-
-type noMemory struct{}
-
-func (noMemory) Error() string { return "there is not enough memory left for this room" }
-
-// CloseSocket returns the close that a socket handler sends to the client.
-func (noMemory) CloseSocket() protocol.Close { return protocol.CloseNoMemory }
+var ErrNoMemory = driver.ErrNoMemory

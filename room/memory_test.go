@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A diff waits for memory, no message overtakes it, and the wait ends if the session leaves.
@@ -158,10 +158,10 @@ func TestLargeRoomsAreLoadedWhenThereIsMemory(t *testing.T) {
 		for i := range 10 {
 			m.tasks.Go(func() {
 				_, err := m.Connect(context.Background(), fmt.Sprint(i), ConnectOptions{Socket: &fakeSocket{}, Client: "c", Grant: Grant{Permission: ReadOnly}})
-				var closer interface{ CloseSocket() protocol.Close }
+				var closer interface{ CloseSocket() wire.Close }
 				switch {
 				case err == nil:
-				case errors.As(err, &closer) && closer.CloseSocket().Code == protocol.CodeTryLater:
+				case errors.As(err, &closer) && closer.CloseSocket().Code == wire.CodeTryLater:
 					refused.Add(1)
 				default:
 					t.Error(err)
@@ -322,7 +322,7 @@ func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
 		receive(honest, ask)
 		receive(writer, write)
 		receive(greedy, ask)
-		wantClosed(t, greedySocket, protocol.CloseSlowConsumer)
+		wantClosed(t, greedySocket, wire.CloseSlowConsumer)
 		wantClosed(t, honestSocket)
 		release()
 		synctest.Wait()
@@ -352,7 +352,7 @@ func TestShortMessagesDoNotOutgrowTheBudget(t *testing.T) {
 			wantClosed(t, growing)
 			b.Keep(budget.Documents, limit)
 			add(500)
-			wantClosed(t, growing, protocol.CloseNoMemory)
+			wantClosed(t, growing, wire.CloseNoMemory)
 			wantClosed(t, editing)
 		})
 	}

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/room/journal"
+	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/trace"
 	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/trace"
 )
 
 // ErrDrained means that the node was told to accept no sockets. It wraps [ErrClosed], so the client

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // authorizer answers refreshes after a delay, based on the token.
@@ -104,7 +104,7 @@ func TestLongTokenClosesTheSessionAtOnce(t *testing.T) {
 		}
 		receive(s, token(strings.Repeat("x", MaxToken+1)))
 		synctest.Wait()
-		wantClosed(t, socket, protocol.PolicyViolation("token is too long; send one of at most 16 KiB"))
+		wantClosed(t, socket, wire.PolicyViolation("token is too long; send one of at most 16 KiB"))
 		if len(a.asked) != 1 {
 			t.Errorf("asked %d times", len(a.asked))
 		}
@@ -122,7 +122,7 @@ func TestRefusedTokenClosesTheSession(t *testing.T) {
 				other.take()
 				receive(s, token(token1))
 				pass(10 * time.Second)
-				wantClosed(t, socket, protocol.PolicyViolation(want))
+				wantClosed(t, socket, wire.PolicyViolation(want))
 				wantSent(t, other, one)
 				if _, err := s.Info(); !errors.Is(err, ErrNoSession) {
 					t.Errorf("the session is still there: %v", err)
@@ -237,13 +237,13 @@ func TestCloseAllEndsAnAuthorization(t *testing.T) {
 		s, socket := connect(t, m, "r", "c", ReadWrite)
 		receive(s, token("write"))
 		start := time.Now()
-		if err := m.CloseAll(context.Background(), protocol.CloseRestart); err != nil {
+		if err := m.CloseAll(context.Background(), wire.CloseRestart); err != nil {
 			t.Error(err)
 		}
 		if took := time.Since(start); took != 0 {
 			t.Errorf("took %v", took)
 		}
-		wantClosed(t, socket, protocol.CloseRestart)
+		wantClosed(t, socket, wire.CloseRestart)
 	})
 }
 
@@ -267,12 +267,12 @@ func TestAuthorizerIgnoringContextDoesNotBlock(t *testing.T) {
 		receive(again, token("write"))
 		synctest.Wait()
 		start := time.Now()
-		if err := m.CloseAll(context.Background(), protocol.CloseRestart); err != nil {
+		if err := m.CloseAll(context.Background(), wire.CloseRestart); err != nil {
 			t.Error(err)
 		}
 		if took := time.Since(start); took != 0 {
 			t.Errorf("took %v", took)
 		}
-		wantClosed(t, other, protocol.CloseRestart)
+		wantClosed(t, other, wire.CloseRestart)
 	})
 }

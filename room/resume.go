@@ -6,7 +6,7 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/wal"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A room that may have lost changes resumes its timestamps from the clock, so that it issues none twice. A page that has
@@ -38,7 +38,7 @@ func isAppStorage(s Storage) bool {
 // reconnect, which is its first message, or a backend's change. A session that edits without a reconnect has no earlier
 // timestamp, so a room that has only such sessions skips nothing.
 func (r *Room) resumeLocked(e *engine.Event) {
-	reconnects := e.Kind == engine.Received && e.Message.Kind == protocol.Reconnect
+	reconnects := e.Kind == engine.Received && e.Message.Kind == wire.Reconnect
 	writes := e.Kind == engine.Asked && !e.Request.Kind.Reads()
 	if !reconnects && !writes {
 		return

@@ -11,13 +11,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/wal"
-	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -25,7 +26,7 @@ import (
 var (
 	// ErrClosed means that the room or the manager is closed. Idle rooms close, so request the room
 	// from the manager again.
-	ErrClosed = errors.New("room is closed")
+	ErrClosed = driver.ErrClosed
 	// ErrFull means that the room has reached its session limit.
 	ErrFull = errors.New("room is full")
 	// ErrNoSession means that the session is not in the room.
@@ -235,7 +236,7 @@ func (r *Room) panickedLocked(session string, err error) {
 		r.config.Logger.Error("a message caused a panic in the room's engine; its sender is disconnected", "room", r.id, "session", session, "panic", err)
 	})
 	if s := r.subscribers[session]; s != nil {
-		s.Socket.Close(protocol.CloseInternal)
+		s.Socket.Close(wire.CloseInternal)
 		r.leaveLocked(s, CauseClosed)
 	}
 }
@@ -256,7 +257,7 @@ func (r *Room) tryApply(e *engine.Event) (effects []output.Effect, err error) {
 		r.log.Append(engine.DocumentOf(r.state), r.state.Changes()) // before any client sees the change
 	}
 	if author, found := engine.Violations(r.state); found != nil {
-		rules.Note(r.manager.config.Rules, r.manager.config.Journal, r.id, author, found)
+		driver.NoteViolations(r.manager.config.Rules, r.manager.config.Journal, r.id, author, found)
 	}
 	r.updateFootprint()
 	r.logNotices() // before any client sees the event

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 const (
@@ -80,7 +80,7 @@ func TestPermissionAndMetadata(t *testing.T) {
 		if text, err := json.Marshal(r.Sessions()); err != nil || strings.Contains(string(text), "metadata") {
 			t.Errorf("%s %v", text, err)
 		}
-		for _, err := range []error{r.SetPermission("x", ReadOnly), r.SetMetadata("x", nil), r.Disconnect("x", protocol.CloseNormal)} {
+		for _, err := range []error{r.SetPermission("x", ReadOnly), r.SetMetadata("x", nil), r.Disconnect("x", wire.CloseNormal)} {
 			if !errors.Is(err, ErrNoSession) {
 				t.Errorf("error %v", err)
 			}
@@ -96,7 +96,7 @@ func TestViolationClosesOnlyItsSender(t *testing.T) {
 		as.take()
 		bs.take()
 		receive(a, `{"type":"patch","documentPatches":[{},{"secret":5}]}`)
-		wantClosed(t, as, protocol.PolicyViolation(`documentPatches[1]["secret"] must be an object`))
+		wantClosed(t, as, wire.PolicyViolation(`documentPatches[1]["secret"] must be an object`))
 		wantClosed(t, bs)
 		wantSent(t, bs, one)
 		receive(a, `null`) // it has left
@@ -113,7 +113,7 @@ func TestBrokenEngineClosesOnlyTheSender(t *testing.T) {
 	out := &logs{}
 	managed(t, Config{Logger: out.logger()}, func(t *testing.T, m *Manager) {
 		broken := false
-		m.beforeApply = func(received *protocol.Message) {
+		m.beforeApply = func(received *wire.Message) {
 			if broken && received != nil {
 				panic("the document's secret")
 			}
@@ -125,7 +125,7 @@ func TestBrokenEngineClosesOnlyTheSender(t *testing.T) {
 		broken = true
 		receive(a, put)
 		broken = false
-		wantClosed(t, as, protocol.CloseInternal)
+		wantClosed(t, as, wire.CloseInternal)
 		receive(b, put)
 		wantSent(t, as)
 		wantSent(t, bs, one, ack("1"))
@@ -173,7 +173,7 @@ func TestLimitsCloseTheSender(t *testing.T) {
 				as.take()
 				bs.take()
 				receive(a, c.text)
-				wantClosed(t, as, protocol.PolicyViolation(c.reason))
+				wantClosed(t, as, wire.PolicyViolation(c.reason))
 				wantSent(t, as)
 				wantSent(t, bs, one)
 				receive(b, put)
@@ -186,14 +186,14 @@ func TestLimitsCloseTheSender(t *testing.T) {
 func TestPerRoom(t *testing.T) {
 	c := Config{PerRoom: func(room string, c *Config) {
 		if room == "small" {
-			c.Limits = Limits{Limits: protocol.Limits{MaxBufferLength: 3}, MaxSessions: 1}
+			c.Limits = Limits{Limits: wire.Limits{MaxBufferLength: 3}, MaxSessions: 1}
 		}
 	}}
 	managed(t, c, func(t *testing.T, m *Manager) {
 		const text = `{"type":"patch","messageId":"m","documentPatches":[{"a":{"_exists":true,"x":{"__buf":1,"len":4,"runs":[]}}}]}`
 		s, small := connect(t, m, "small", "c", ReadWrite)
 		receive(s, text)
-		wantClosed(t, small, protocol.PolicyViolation(`documentPatches[0]["a"]["x"].len is over the limit of 3`))
+		wantClosed(t, small, wire.PolicyViolation(`documentPatches[0]["a"]["x"].len is over the limit of 3`))
 		s, large := connect(t, m, "large", "c", ReadWrite)
 		receive(s, text)
 		wantSent(t, large, one, ack("1"))
@@ -212,7 +212,7 @@ func TestCallbacks(t *testing.T) {
 			r, _ := m.Existing(p.Room)
 			received = append(received, fmt.Sprintf("patch %s %d %s", p.Client, p.Timestamp, p.Patches))
 			if p.Timestamp == 1 { // a callback may use the room; the resulting callbacks run after it
-				if err := r.Disconnect(p.Session, protocol.CloseNormal); err != nil {
+				if err := r.Disconnect(p.Session, wire.CloseNormal); err != nil {
 					t.Error(err)
 				}
 				if n := r.SessionCount(); n != 1 || r.Snapshot().Timestamp() != 1 {
@@ -242,7 +242,7 @@ func TestCallbacks(t *testing.T) {
 		receive(b, `{"type":"patch","ephemeralPatches":[{}]}`)
 		receive(b, put)
 		b.Leave()
-		wantClosed(t, as, protocol.CloseNormal)
+		wantClosed(t, as, wire.CloseNormal)
 		want := []string{"joined alice 1", "joined bob 2", `patch alice 1 [{"a":{"_exists":true}}]`, "end of the first", "removed alice 1", `patch bob 2 [ {} ]`, `patch bob 3 [{"a":{"_exists":true}}]`, "removed bob 0"}
 		if !slices.Equal(received, want) {
 			t.Errorf("got\n%s\nwant\n%s", strings.Join(received, "\n"), strings.Join(want, "\n"))

@@ -1,6 +1,6 @@
 package room
 
-import "github.com/weftsync/weft/internal/rules"
+import "github.com/weftsync/weft/internal/engine/rules"
 
 // Rules says what a document may hold and who may change it; see docs/rules.md. Package rulesfile reads
 // them. They are safe for concurrent use, and have two methods:

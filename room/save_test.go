@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // since returns when each save began, in seconds after start.
@@ -358,7 +358,7 @@ func TestSavesContinueFromWhatWasLoaded(t *testing.T) {
 		s, socket := connect(t, m, "r", "c", ReadWrite)
 		pass(time.Minute)
 		receive(s, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":50}`)
-		wantSent(t, socket, one, string(protocol.Resync(41).Text()), string(protocol.Synced(41).Text()))
+		wantSent(t, socket, one, string(wire.Resync(41).Text()), string(wire.Synced(41).Text()))
 		if storage.attempts() != 0 {
 			t.Error("saved without a change")
 		}

@@ -8,8 +8,9 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/trace"
 )
 
 // Session is one client's connection to a room, as seen by the socket handler. It is safe for
@@ -83,7 +84,7 @@ func (s *localSession) Describe() (roomID, session, client string) {
 }
 
 // Handle applies a message, unless it must be held.
-func (s *localSession) Handle(m *protocol.Message, receivedAt time.Time) bool {
+func (s *localSession) Handle(m *wire.Message, receivedAt time.Time) bool {
 	r := s.room
 	r.manager.stats.Received.Add(1)
 	r.callbacks.Wait(r.manager.ctx.Done())
@@ -101,7 +102,7 @@ func (s *localSession) Handle(m *protocol.Message, receivedAt time.Time) bool {
 }
 
 // receiveLocked applies a session's message.
-func (r *Room) receiveLocked(from *subscriber, m *protocol.Message, receivedAt time.Time) {
+func (r *Room) receiveLocked(from *subscriber, m *wire.Message, receivedAt time.Time) {
 	if r.closed {
 		return
 	}

@@ -3,7 +3,7 @@ package room
 import (
 	"time"
 
-	"github.com/weftsync/weft/room/span"
+	"github.com/weftsync/weft/internal/span"
 )
 
 // recordLocked records the spans of an edit that has changed the document, and has just been sent.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/wal"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // database is a storage with a table for the log.
@@ -144,7 +144,7 @@ func TestClientsReceiveOnlyCommittedChanges(t *testing.T) {
 		}
 
 		receive(ada, put)
-		if err := m.Disconnect(t.Context(), "r", ada.ID(), protocol.CloseRestart); err != nil {
+		if err := m.Disconnect(t.Context(), "r", ada.ID(), wire.CloseRestart); err != nil {
 			t.Fatal(err)
 		}
 		wantSent(t, adas, ack("3"))
@@ -152,7 +152,7 @@ func TestClientsReceiveOnlyCommittedChanges(t *testing.T) {
 		pass(time.Second)
 		adas.take()
 		receive(ada, put)
-		if err := m.CloseAll(t.Context(), protocol.CloseRestart); err != nil || db.has("_exists") {
+		if err := m.CloseAll(t.Context(), wire.CloseRestart); err != nil || db.has("_exists") {
 			t.Errorf("a stop gave %v, and left %v", err, db.rows)
 		}
 		wantSent(t, adas, ack("4"))
@@ -167,7 +167,7 @@ func TestWaitingForTheLogIsBounded(t *testing.T) {
 		for range 100 {
 			receive(ada, put)
 		}
-		wantClosed(t, adas, protocol.CloseSlowConsumer)
+		wantClosed(t, adas, wire.CloseSlowConsumer)
 		large := Write{Patches: []byte(`[{"a":{"text":"` + strings.Repeat("x", 1<<20) + `"}}]`)}
 		for range 40 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
@@ -231,7 +231,7 @@ func TestRoomsThatNobodyOpensAreSavedAfterACrash(t *testing.T) {
 			managed(t, Config{Storage: db, WAL: place}, func(t *testing.T, m *Manager) {
 				if !stops {
 					pass(5 * time.Second)
-				} else if err := m.CloseAll(t.Context(), protocol.CloseRestart); err != nil {
+				} else if err := m.CloseAll(t.Context(), wire.CloseRestart); err != nil {
 					t.Fatal(err)
 				}
 				for n := range 10 {
@@ -257,7 +257,7 @@ func TestUnreadableRoomKeepsItsChangesInTheLog(t *testing.T) {
 		if err := m.Erase(t.Context(), "4", time.Hour, Guard{}); err != nil || db.has("secret 4") {
 			t.Errorf("an erasure gave %v, and left %v", err, db.rows)
 		}
-		if err := m.CloseAll(t.Context(), protocol.CloseRestart); err == nil || !strings.Contains(err.Error(), `room "3", whose changes stay`) {
+		if err := m.CloseAll(t.Context(), wire.CloseRestart); err == nil || !strings.Contains(err.Error(), `room "3", whose changes stay`) {
 			t.Errorf("a stop gave %v", err)
 		}
 	})

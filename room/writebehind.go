@@ -7,6 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -61,5 +62,5 @@ func (e fetchError) Unwrap() error { return e.error }
 
 // CloseSocket returns the close that a socket handler sends to the client.
 func (fetchError) CloseSocket() protocol.Close {
-	return protocol.Close{Code: protocol.CodeTryLater, Reason: "room cannot be loaded now; come back later"}
+	return protocol.Close{Code: wire.CodeTryLater, Reason: "room cannot be loaded now; come back later"}
 }

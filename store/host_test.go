@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/weftsync/weft/internal/testutil/hosttest"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/hosttest"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store"
 )

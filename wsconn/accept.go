@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -122,7 +123,7 @@ func (q *queuedSocket) Send(f protocol.Frame) {
 	}
 	if !q.admit(f.Text(), q.bound) {
 		q.drop()
-		q.closeLocked(protocol.CloseSlowConsumer)
+		q.closeLocked(wire.CloseSlowConsumer)
 		q.endLocked() // the current Send may be stuck
 		return
 	}
@@ -172,7 +173,7 @@ func (q *queuedSocket) write() {
 		q.mu.Lock()
 		if err != nil {
 			q.drop()
-			q.closeLocked(protocol.Close{Code: protocol.CodeGoingAway, Reason: "the socket failed"})
+			q.closeLocked(protocol.Close{Code: wire.CodeGoingAway, Reason: "the socket failed"})
 		}
 		if q.empty() {
 			defer q.mu.Unlock()

@@ -6,12 +6,12 @@ import (
 	"sync"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // closeOldBuild follows the message that makes a page disconnect for good and keep its edits.
-var closeOldBuild = protocol.PolicyViolation("this build of the application is too old: refresh the page")
+var closeOldBuild = wire.PolicyViolation("this build of the application is too old: refresh the page")
 
 // What has been done about a client with an old build.
 const (
@@ -37,10 +37,10 @@ func (c *client) outdated() bool {
 	}
 	if c.old.Or(countedAsOld)&countedAsOld == 0 {
 		host, _ := driver.HostOf(c.rooms)
-		rules.Note(c.rules, host.Journal, c.target.room, c.target.client, []rules.Violation{{Rule: rules.OldestBuild}})
+		driver.NoteViolations(c.rules, host.Journal, c.target.room, c.target.client, []rules.Violation{{Rule: rules.OldestBuild}})
 	}
 	if !set.Report && c.old.Or(refreshSent)&refreshSent == 0 {
-		c.greeting.socket.Send(protocol.VersionMismatch()) // ahead of what the greeting holds
+		c.greeting.socket.Send(wire.VersionMismatch()) // ahead of what the greeting holds
 		c.greeting.Close(closeOldBuild)
 	}
 	return c.old.Load()&refreshSent != 0

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/wsconn"
 )

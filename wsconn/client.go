@@ -13,11 +13,11 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/internal/pacing"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // Rooms is where sessions live: a [room.Manager], or a node of a cluster. If it is one of those, or a
@@ -218,7 +218,7 @@ func (c *client) expireLocked(at time.Time) {
 	c.tasks.Add(1)
 	c.expiry = time.AfterFunc(left+c.grace, func() {
 		defer c.tasks.Done()
-		c.greeting.Close(protocol.CloseTokenExpired)
+		c.greeting.Close(wire.CloseTokenExpired)
 	})
 }
 

@@ -14,9 +14,9 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -197,7 +197,7 @@ func TestBombGetsNoMemory(t *testing.T) {
 	c, _ := connectCompressing(t, wsconn.Config{})
 	before := allocated()
 	c.raw(bomb)
-	c.expectClose(1009, protocol.CloseTooBig.Reason)
+	c.expectClose(1009, wire.CloseTooBig.Reason)
 	if used := allocated() - before; used > 16<<20 {
 		t.Errorf("allocated %d bytes", used)
 	}
@@ -216,14 +216,14 @@ func TestLargeFramesAreCompressedOnce(t *testing.T) {
 	rooms, b := newFakeRooms(), newBudget(1<<30)
 	server := newServer(t, wsconn.Config{Rooms: rooms, Compression: true, Budget: b})
 	text := shapes(700_000)
-	large := protocol.NewFrame([]byte(text))
+	large := wire.NewFrame([]byte(text))
 	send := func(lines ...string) *client {
 		c, _ := offer(t, server, lines...)
 		g := next(t, rooms.sessions)
-		g.Socket.Send(protocol.Synced(1))
+		g.Socket.Send(wire.Synced(1))
 		g.Socket.Send(large)
 		g.send("after")
-		c.expect(string(protocol.Synced(1).Text()))
+		c.expect(string(wire.Synced(1).Text()))
 		return c
 	}
 	plain := send()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weftsync/weft/internal/pacing"
 	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -100,7 +101,7 @@ func (c *conn) closeGently(why protocol.Close, reason closeReason) {
 // reasonOf classifies a close requested by the room or by a cluster node, which drains its own
 // sockets.
 func (c *conn) reasonOf(why protocol.Close) closeReason {
-	if why.Code == protocol.CodeRestart && c.server.draining.Load() || why == room.CloseDrained {
+	if why.Code == wire.CodeRestart && c.server.draining.Load() || why == room.CloseDrained {
 		return closedDrained
 	}
 	return closedByRoom
@@ -137,7 +138,7 @@ func (c *conn) closeLocked(why protocol.Close, reason closeReason) {
 
 // sanitizeReason makes an application's close reason valid for a close frame.
 func sanitizeReason(reason string) string {
-	return protocol.CutReason(strings.ToValidUTF8(reason, "\uFFFD"))
+	return wire.CutReason(strings.ToValidUTF8(reason, "\uFFFD"))
 }
 
 func (c *conn) queueCloseLocked(frame []byte) {
@@ -225,10 +226,10 @@ func (c *conn) echo(body []byte) {
 	switch {
 	case len(body) == 0:
 	case !validCloseCode(code):
-		c.closeLocked(protocol.Close{Code: protocol.CodeProtocolError, Reason: "close code is not valid"}, closedBadFrame)
+		c.closeLocked(protocol.Close{Code: wire.CodeProtocolError, Reason: "close code is not valid"}, closedBadFrame)
 		return
 	case !utf8.ValidString(reason):
-		c.closeLocked(protocol.CloseInvalidText, closedBadText)
+		c.closeLocked(wire.CloseInvalidText, closedBadText)
 		return
 	default:
 		body = ws.NewCloseFrameBody(code, "")

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -107,32 +108,32 @@ func closeFor(err error) protocol.Close {
 	var much *errLimited
 	switch {
 	case errors.As(err, &query):
-		return protocol.PolicyViolation(query.Error())
+		return wire.PolicyViolation(query.Error())
 	case errors.As(err, &much):
-		return protocol.Close{Code: protocol.CodeTryLater, Reason: much.text}
+		return protocol.Close{Code: wire.CodeTryLater, Reason: much.text}
 	case errors.As(err, &refused):
 		no := unauthorizedFor(refused.err)
-		why := protocol.PolicyViolation(no.text)
+		why := wire.PolicyViolation(no.text)
 		if refusalTable[no.reason].retry > 0 {
-			why.Code = protocol.CodeTryLater
+			why.Code = wire.CodeTryLater
 		}
 		return why
 	case errors.Is(err, context.DeadlineExceeded):
-		return protocol.Close{Code: protocol.CodeTryLater, Reason: notInTime}
+		return protocol.Close{Code: wire.CodeTryLater, Reason: notInTime}
 	case errors.As(err, &closer):
 		return closer.CloseSocket()
 	case errors.Is(err, room.ErrFull):
-		return protocol.CloseRoomFull
+		return wire.CloseRoomFull
 	case errors.Is(err, room.ErrClosed):
 		return protocol.CloseRestart
 	case errors.Is(err, room.ErrDeleted):
-		return protocol.CloseRoomDeleted
+		return wire.CloseRoomDeleted
 	case errors.Is(err, room.ErrBanned):
-		return protocol.PolicyViolation(room.ErrBanned.Error())
+		return wire.PolicyViolation(room.ErrBanned.Error())
 	case errors.Is(err, room.ErrBadSnapshot):
-		return protocol.Close{Code: protocol.CodeInternal, Reason: "room cannot be loaded: its stored snapshot is unreadable"}
+		return protocol.Close{Code: wire.CodeInternal, Reason: "room cannot be loaded: its stored snapshot is unreadable"}
 	default:
-		return protocol.Close{Code: protocol.CodeInternal, Reason: "room cannot be loaded"}
+		return protocol.Close{Code: wire.CodeInternal, Reason: "room cannot be loaded"}
 	}
 }
 
@@ -159,7 +160,7 @@ func (c *Connection) Session() room.Session { return c.client.inRoom() }
 // is memory for the message.
 func (c *Connection) OnMessage(text []byte) {
 	if !utf8.Valid(text) { // not every library checks this, and browsers cannot receive such text
-		c.client.greeting.Close(protocol.CloseInvalidText)
+		c.client.greeting.Close(wire.CloseInvalidText)
 		c.leave(room.CauseClosed)
 		return
 	}
@@ -185,7 +186,7 @@ func (c *Connection) bufferMessage(text []byte) bool {
 	case len(c.pending) >= maxPendingMessages || c.pendingBytes+len(text) > c.client.maxPending:
 		c.client.closed, c.pending = true, nil
 		c.cancel()
-		c.client.greeting.Close(protocol.PolicyViolation("too many messages before the session was ready"))
+		c.client.greeting.Close(wire.PolicyViolation("too many messages before the session was ready"))
 	default:
 		c.pending = append(c.pending, slices.Clone(text))
 		c.pendingBytes += len(text)

@@ -11,9 +11,9 @@ import (
 	"github.com/gobwas/ws"
 	"github.com/klauspost/compress/flate"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // deflater compresses each large frame once, however many sockets send it.

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/internal/budget"
 )
 
 // externalConn is a [Server]'s state for another library's socket that was passed to [Accept]. A nil guest

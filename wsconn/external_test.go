@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -195,8 +195,8 @@ func TestRevocationClosesAcceptedSockets(t *testing.T) {
 	if _, err := c.Ready(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	server.CloseBearers(func(client string, _ room.Grant) bool { return client == "b" }, protocol.PolicyViolation("not a"))
-	server.CloseBearers(func(client string, _ room.Grant) bool { return client == "a" }, protocol.PolicyViolation("revoked"))
+	server.CloseBearers(func(client string, _ room.Grant) bool { return client == "b" }, wire.PolicyViolation("not a"))
+	server.CloseBearers(func(client string, _ room.Grant) bool { return client == "a" }, wire.PolicyViolation("revoked"))
 	if got := next(t, p.closed); got != "1008 revoked" {
 		t.Errorf("closed with %s", got)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/gobwas/ws"
 
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -54,7 +54,7 @@ func FuzzRead(f *testing.F) {
 				break
 			}
 		}
-		g.Socket.Send(protocol.Synced(1))
+		g.Socket.Send(wire.Synced(1))
 		client.Conn.Close()
 		poll.Until(t, "the connection has ended", func() bool { return server.Connections() == 0 })
 		next(t, g.left)

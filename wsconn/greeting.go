@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -74,26 +75,26 @@ func (g *greeting) Send(f protocol.Frame) {
 	defer w.mu.Unlock()
 	kind := f.Kind()
 	switch kind {
-	case protocol.FrameAnswer: // covers everything held except removed presence
+	case wire.FrameAnswer: // covers everything held except removed presence
 		for i, held := range w.held {
-			if held.Kind() == protocol.FrameChange {
+			if held.Kind() == wire.FrameChange {
 				w.held[i] = held.Presence()
 			}
 		}
 		g.endLocked(w)
-	case protocol.FrameAck:
+	case wire.FrameAck:
 		if w.skipped && !w.over { // there was no answer after all
 			g.giveUpLocked(w)
 			return
 		}
 		g.endLocked(w)
 	}
-	if w.over || kind != protocol.FrameChange && len(w.held) == 0 {
+	if w.over || kind != wire.FrameChange && len(w.held) == 0 {
 		g.socket.Send(f)
 		return
 	}
 	// Presence is not cut out of a long change, since every joining socket would have to parse it.
-	if w.asked && w.size+f.Len() > maxHeldBytes && kind == protocol.FrameChange && !f.HasPresence() {
+	if w.asked && w.size+f.Len() > maxHeldBytes && kind == wire.FrameChange && !f.HasPresence() {
 		w.skipped = true
 		return
 	}
@@ -114,7 +115,7 @@ func (g *greeting) Send(f protocol.Frame) {
 // giveUpLocked closes the socket. The client reconnects and asks again.
 func (g *greeting) giveUpLocked(w *waiting) {
 	w.held = nil
-	g.socket.Close(protocol.CloseSlowConsumer)
+	g.socket.Close(wire.CloseSlowConsumer)
 	g.endLocked(w)
 }
 

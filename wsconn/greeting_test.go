@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // recordingSocket is a socket that records its frames. A timer goroutine also sends to it.
@@ -17,8 +17,8 @@ type recordingSocket struct {
 	list []string
 }
 
-func (h *recordingSocket) Send(f protocol.Frame)  { h.note(string(f.Text())) }
-func (h *recordingSocket) Close(c protocol.Close) { h.note("closed") }
+func (h *recordingSocket) Send(f wire.Frame)  { h.note(string(f.Text())) }
+func (h *recordingSocket) Close(c wire.Close) { h.note("closed") }
 
 func (h *recordingSocket) note(what string) {
 	h.mu.Lock()
@@ -36,37 +36,37 @@ func (h *recordingSocket) take() []string {
 }
 
 func TestChangesWaitForTheAnswer(t *testing.T) {
-	change := protocol.Broadcast([]byte(`"a\"b"`), []byte(`[{}]`), nil, 7)
-	cursor := protocol.Broadcast([]byte(`"a"`), nil, []byte(`[{}]`), 0)
-	both := protocol.Broadcast([]byte(`"a"`), []byte(`[{}]`), []byte(`[{}]`), 7)
-	long := protocol.Broadcast([]byte(`"a"`), bytes.Repeat([]byte(" "), maxHeldBytes), nil, 8)
-	count, synced, ack := protocol.ClientCount(2), protocol.Synced(7), protocol.Ack([]byte(`"m"`), 8)
-	diff := protocol.NewFrame([]byte(`{"type":"patch","clientId":"","documentPatches":[{}],"timestamp":7}`))
-	said := func(frames ...protocol.Frame) (list []string) {
+	change := wire.Broadcast([]byte(`"a\"b"`), []byte(`[{}]`), nil, 7)
+	cursor := wire.Broadcast([]byte(`"a"`), nil, []byte(`[{}]`), 0)
+	both := wire.Broadcast([]byte(`"a"`), []byte(`[{}]`), []byte(`[{}]`), 7)
+	long := wire.Broadcast([]byte(`"a"`), bytes.Repeat([]byte(" "), maxHeldBytes), nil, 8)
+	count, synced, ack := wire.ClientCount(2), wire.Synced(7), wire.Ack([]byte(`"m"`), 8)
+	diff := wire.NewFrame([]byte(`{"type":"patch","clientId":"","documentPatches":[{}],"timestamp":7}`))
+	said := func(frames ...wire.Frame) (list []string) {
 		for _, f := range frames {
 			list = append(list, string(f.Text()))
 		}
 		return list
 	}
 	for name, c := range map[string]struct {
-		first []protocol.Frame
+		first []wire.Frame
 		then  func(*greeting)
 		want  []string // before and after
 		last  []string
 	}{
-		"diff":      {[]protocol.Frame{count, cursor, change, cursor}, func(g *greeting) { g.Send(diff); g.Send(change) }, said(count, cursor), said(cursor, diff, change)},
-		"presence":  {[]protocol.Frame{both}, func(g *greeting) { g.Send(diff) }, nil, said(cursor, diff)},
-		"no diff":   {[]protocol.Frame{change}, func(g *greeting) { g.Send(synced) }, nil, said(synced)},
-		"an edit":   {[]protocol.Frame{change}, func(g *greeting) { g.Send(ack) }, nil, said(change, ack)},
-		"no answer": {[]protocol.Frame{change, count}, func(*greeting) { time.Sleep(maxGreetingDelay) }, nil, said(change, count)},
-		"late": {[]protocol.Frame{change, count}, func(g *greeting) {
+		"diff":      {[]wire.Frame{count, cursor, change, cursor}, func(g *greeting) { g.Send(diff); g.Send(change) }, said(count, cursor), said(cursor, diff, change)},
+		"presence":  {[]wire.Frame{both}, func(g *greeting) { g.Send(diff) }, nil, said(cursor, diff)},
+		"no diff":   {[]wire.Frame{change}, func(g *greeting) { g.Send(synced) }, nil, said(synced)},
+		"an edit":   {[]wire.Frame{change}, func(g *greeting) { g.Send(ack) }, nil, said(change, ack)},
+		"no answer": {[]wire.Frame{change, count}, func(*greeting) { time.Sleep(maxGreetingDelay) }, nil, said(change, count)},
+		"late": {[]wire.Frame{change, count}, func(g *greeting) {
 			g.noteReconnect([]byte(`{"type":"reconnect","lastTimestamp":5}`))
 			time.Sleep(10 * maxGreetingDelay)
 			g.Send(diff)
 		}, nil, said(count, diff)},
-		"too much": {[]protocol.Frame{change}, func(g *greeting) {
+		"too much": {[]wire.Frame{change}, func(g *greeting) {
 			g.noteReconnect([]byte(`{"type":"reconnect","lastTimestamp":5}`))
-			g.Send(protocol.Broadcast([]byte(`"a"`), bytes.Repeat([]byte(" "), maxHeldBytes), []byte(`[{}]`), 8))
+			g.Send(wire.Broadcast([]byte(`"a"`), bytes.Repeat([]byte(" "), maxHeldBytes), []byte(`[{}]`), 8))
 		}, nil, []string{"closed"}},
 		"a long change": {nil, func(g *greeting) {
 			g.noteReconnect(reconnectMark)
@@ -78,7 +78,7 @@ func TestChangesWaitForTheAnswer(t *testing.T) {
 			g.Send(long)
 			g.Send(ack)
 		}, nil, []string{"closed"}},
-		"the end": {[]protocol.Frame{count, change}, func(g *greeting) { g.Close(protocol.CloseRestart) }, said(count), []string{"closed"}},
+		"the end": {[]wire.Frame{count, change}, func(g *greeting) { g.Close(wire.CloseRestart) }, said(count), []string{"closed"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

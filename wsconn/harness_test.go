@@ -19,8 +19,8 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -40,7 +40,7 @@ func newServer(t testing.TB, config wsconn.Config) *wsconn.Server {
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
-		if err := server.Shutdown(ctx, protocol.CloseRestart); err != nil {
+		if err := server.Shutdown(ctx, wire.CloseRestart); err != nil {
 			t.Error(err)
 		}
 	})
@@ -54,7 +54,7 @@ func newManager(t testing.TB, config room.Config) *room.Manager {
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
-		if err := manager.CloseAll(ctx, protocol.CloseRestart); err != nil {
+		if err := manager.CloseAll(ctx, wire.CloseRestart); err != nil {
 			t.Error(err)
 		}
 	})
@@ -115,7 +115,7 @@ func (g *fakeSession) Leave() {
 }
 
 // send sends a text to the session's client.
-func (g *fakeSession) send(text string) { g.Socket.Send(protocol.NewFrame([]byte(text))) }
+func (g *fakeSession) send(text string) { g.Socket.Send(wire.NewFrame([]byte(text))) }
 
 // expect fails the test unless the session's next messages are these.
 func (g *fakeSession) expect(t testing.TB, texts ...string) {

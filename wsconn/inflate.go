@@ -10,6 +10,7 @@ import (
 
 	"github.com/klauspost/compress/flate"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -30,9 +31,9 @@ const (
 )
 
 var (
-	closeBadDeflate     = protocol.Close{Code: protocol.CloseInvalidText.Code, Reason: "compressed message is not valid"}
-	closePadded         = protocol.Close{Code: protocol.CodeTooBig, Reason: "compressed message has too many empty or final blocks"}
-	closeInflateTimeout = protocol.Close{Code: protocol.CodeTooBig, Reason: "compressed message takes too long to inflate"}
+	closeBadDeflate     = protocol.Close{Code: wire.CloseInvalidText.Code, Reason: "compressed message is not valid"}
+	closePadded         = protocol.Close{Code: wire.CodeTooBig, Reason: "compressed message has too many empty or final blocks"}
+	closeInflateTimeout = protocol.Close{Code: wire.CodeTooBig, Reason: "compressed message takes too long to inflate"}
 
 	errTooLong        = errors.New("the text is too long")
 	errRate           = errors.New("the text exceeds a rate limit")
@@ -58,7 +59,7 @@ func (r *reader) inflate(c *conn, data []byte) ([]byte, closeReason) {
 	case errors.Is(err, errRate):
 		return nil, r.refuse(c, closeLimited, closedLimited)
 	case errors.Is(err, errTooLong):
-		return nil, r.refuse(c, protocol.CloseTooBig, closedTooBig)
+		return nil, r.refuse(c, wire.CloseTooBig, closedTooBig)
 	case errors.Is(err, errPadded):
 		return nil, r.refuse(c, closePadded, closedTooBig)
 	case errors.Is(err, errInflateTimeout):

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -165,7 +166,7 @@ func (s *Server) evictIdleAccounts() {
 }
 
 // closeLimited is sent to a client that exceeds a rate limit.
-var closeLimited = protocol.Close{Code: protocol.CodeTryLater, Reason: "rate limit exceeded; try again later"}
+var closeLimited = protocol.Close{Code: wire.CodeTryLater, Reason: "rate limit exceeded; try again later"}
 
 // overRateLimit reports whether a frame of n bytes exceeds a rate limit of the client, address or
 // subject.

@@ -9,7 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -20,17 +21,17 @@ const (
 	// left. It fits a few edits.
 	shortMessage = 1 << 10
 	// skimWeight is the maximum memory needed for a read-only session's very long message, of which only the keys are
-	// parsed; see [protocol.Parser.Skim].
-	skimWeight = 20 * protocol.LongestParsed
+	// parsed; see [wire.Parser.Skim].
+	skimWeight = 20 * wire.LongestParsed
 	// maxParseShare limits parsing one message to 1/maxParseShare of the budget. Millions of tiny values take twenty
 	// times the size of their text, and garbage collection would starve other clients.
 	maxParseShare = 4
 )
 
 var (
-	closeLate   = protocol.Close{Code: protocol.CodeTryLater, Reason: "timed out waiting for the rest of a message"}
-	closeHeavy  = protocol.Close{Code: protocol.CodeTooBig, Reason: "message has too many values for the server's memory"}
-	closeMemory = protocol.Close{Code: protocol.CodeTryLater, Reason: "server is low on memory; reconnect later"}
+	closeLate   = protocol.Close{Code: wire.CodeTryLater, Reason: "timed out waiting for the rest of a message"}
+	closeHeavy  = protocol.Close{Code: wire.CodeTooBig, Reason: "message has too many values for the server's memory"}
+	closeMemory = protocol.Close{Code: wire.CodeTryLater, Reason: "server is low on memory; reconnect later"}
 )
 
 // isLarge reports whether a frame is counted in the budget. Such a frame is written
@@ -85,8 +86,8 @@ func (s *Server) reserveHandling(from *client, text []byte, done <-chan struct{}
 	if b == nil || len(text) <= smallMessage {
 		return nil, nil, true
 	}
-	weight, maximum := protocol.Weight(text), b.Limit()/maxParseShare
-	if len(text) > protocol.LongestParsed && from.readOnly() {
+	weight, maximum := wire.Weight(text), b.Limit()/maxParseShare
+	if len(text) > wire.LongestParsed && from.readOnly() {
 		weight = int(min(int64(weight), skimWeight, maximum))
 	} else if int64(weight) > maximum {
 		return nil, &closeHeavy, false

@@ -11,8 +11,8 @@ import (
 	"github.com/gobwas/ws"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/wsconn"
 )
 

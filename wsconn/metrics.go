@@ -7,9 +7,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weftsync/weft/internal/histogram"
+	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/journal"
 )
 
 // closeReason is why a connection ended, for use as a metric label.

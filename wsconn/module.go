@@ -7,6 +7,7 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -25,7 +26,7 @@ const (
 )
 
 func frameOf(text string) protocol.Frame {
-	return protocol.Seal(append(protocol.Begin(len(text)), text...))
+	return wire.Seal(append(wire.Begin(len(text)), text...))
 }
 
 // confirmProgress tells the module that its long message is arriving, since the module's own ping waits behind that message.
@@ -44,7 +45,7 @@ func (s *Server) refuseModule(w http.ResponseWriter, r *http.Request, no *refusa
 	}
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(refusalLinger))
-	body := ws.NewCloseFrameBody(codeRefused, protocol.CutReason(refusalTable[no.reason].label+": "+no.text))
+	body := ws.NewCloseFrameBody(codeRefused, wire.CutReason(refusalTable[no.reason].label+": "+no.text))
 	if err != nil || ws.WriteFrame(nc, ws.NewCloseFrame(body)) != nil {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/overload"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -28,12 +28,12 @@ func TestSlowSocketGetsEditsAndTheLatestCursor(t *testing.T) {
 		const unread = `{"type":"synced","timestamp":0}`
 		g.send(unread)
 		time.Sleep(time.Second)
-		var last protocol.Frame
+		var last wire.Frame
 		for x := range 10_000 {
-			last = protocol.Broadcast([]byte(`"a"`), nil, []byte(cursorAt(x)), 0)
+			last = wire.Broadcast([]byte(`"a"`), nil, []byte(cursorAt(x)), 0)
 			g.Socket.Send(last)
 		}
-		edit := protocol.Broadcast([]byte(`"b"`), []byte(`[{}]`), nil, 1)
+		edit := wire.Broadcast([]byte(`"b"`), []byte(`[{}]`), nil, 1)
 		g.Socket.Send(edit)
 		client.expect(unread, string(edit.Text()), string(last.Text()))
 	})
@@ -75,7 +75,7 @@ func TestOverloadedServerPacesItsSocketsAndRefusesNewOnes(t *testing.T) {
 			client.send(move(x))
 		}
 		g.expect(t, move(0), move(2))
-		g.Socket.Send(protocol.Ack([]byte(`"2"`), 0).AsSoft())
+		g.Socket.Send(wire.Ack([]byte(`"2"`), 0).AsSoft())
 		client.expect(`{"type":"pace","presence":350,"edits":200}`,
 			`{"type":"ack","messageId":"1","timestamp":0}`, `{"type":"ack","messageId":"2","timestamp":0}`)
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -51,7 +52,7 @@ const idleAfter = 250 * time.Millisecond
 const slowHandlingAfter = time.Second
 
 // closeOld is sent to a socket that has reached its maximum age.
-var closeOld = protocol.Close{Code: protocol.CodeRestart, Reason: "maximum connection age reached; reconnect"}
+var closeOld = protocol.Close{Code: wire.CodeRestart, Reason: "maximum connection age reached; reconnect"}
 
 var pingFrame = ws.MustCompileFrame(ws.NewPingFrame(nil))
 
@@ -82,7 +83,7 @@ func (s *Server) check(c *conn) {
 		case c.writeSince.Load() != 0:
 			c.pingSent.Store(now + 1) // the ping waits behind a long write, which has its own timeout
 		case time.Duration(now-sent) > s.config.PongTimeout:
-			c.closeWith(protocol.CloseDeadPeer, closedDead)
+			c.closeWith(wire.CloseDeadPeer, closedDead)
 		}
 		return
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // capacityLimit is a state of the server in which it refuses every new connection.
@@ -92,7 +92,7 @@ func adviceFor(r recentRefusal, spelling setting.Spelling) string {
 	switch {
 	case r.text == tooManyArrivals:
 		return spelling.Sprintf("raise %s, unless the burst is over", setting.AcceptRate)
-	case r.text == protocol.CloseNoMemory.Reason:
+	case r.text == wire.CloseNoMemory.Reason:
 		return spelling.Sprintf("add nodes, or give more memory to those whose weft_memory_full is 1 and raise %s", setting.MemoryLimit)
 	case r.text == originRefused:
 		return spelling.Sprintf("add the pages' origin, which the log shows, to %s", setting.AllowedOrigins)

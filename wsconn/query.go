@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // ConnectError is the error for an invalid or incomplete connect URL.
@@ -79,9 +79,9 @@ func parseAdmission(query string, r *http.Request) (admission, error) {
 // fits returns an error if an id is too long.
 func (t target) fits() error {
 	switch {
-	case protocol.IsLongID(t.room):
+	case wire.IsLongID(t.room):
 		return &ConnectError{"invalid-room-id", "roomId is longer than 512 bytes, or than 1024 as JSON"}
-	case protocol.IsLongID(t.client):
+	case wire.IsLongID(t.client):
 		return &ConnectError{"invalid-client-id", "clientId is longer than 512 bytes, or than 1024 as JSON"}
 	}
 	return nil

@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -120,7 +120,7 @@ func TestStalledClientsDoNotDelayLargeFrames(t *testing.T) {
 	rooms := newFakeRooms()
 	url := listen(t, newServer(t, wsconn.Config{Rooms: rooms, WriteTimeout: time.Hour}))
 	large := strings.Repeat("L", 16<<20) // more than the kernel buffers
-	frame := protocol.NewFrame([]byte(large))
+	frame := wire.NewFrame([]byte(large))
 	for range runtime.GOMAXPROCS(0) {
 		stalled := dial(t, url+"/?"+defaultQuery)
 		next(t, rooms.sessions).Socket.Send(frame)
@@ -157,7 +157,7 @@ func TestOrderIsKept(t *testing.T) {
 func TestWrittenFramesAreReleased(t *testing.T) {
 	client, g := connectPair(t, wsconn.Config{})
 	g.send("first")
-	large := protocol.NewFrame(make([]byte, 1<<20))
+	large := wire.NewFrame(make([]byte, 1<<20))
 	memory := weak.Make(&large.Wire()[0])
 	g.Socket.Send(large)
 	for range 5 {
@@ -400,7 +400,7 @@ func TestControlFramesDoNotWait(t *testing.T) {
 		g.send("2")
 		synctest.Wait()
 		time.Sleep(ms / 2) // still before the room's flush
-		g.Socket.Close(protocol.CloseNormal)
+		g.Socket.Close(wire.CloseNormal)
 	})
 	expectWrites(t, got,
 		written{0, []string{"0"}},

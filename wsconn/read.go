@@ -12,8 +12,9 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -98,7 +99,7 @@ func (r *reader) wait(c *conn) error {
 func (r *reader) frame(c *conn) closeReason {
 	h, err := r.readHeader(c)
 	if errors.Is(err, ws.ErrHeaderLengthMSB) {
-		return r.refuse(c, protocol.Close{Code: protocol.CodeProtocolError, Reason: err.Error()}, closedBadFrame)
+		return r.refuse(c, protocol.Close{Code: wire.CodeProtocolError, Reason: err.Error()}, closedBadFrame)
 	}
 	if err != nil {
 		return closedGone
@@ -113,7 +114,7 @@ func (r *reader) frame(c *conn) closeReason {
 		}
 	}
 	if err := ws.CheckHeader(h, state); err != nil {
-		return r.refuse(c, protocol.Close{Code: protocol.CodeProtocolError, Reason: protocol.CutReason(err.Error())}, closedBadFrame)
+		return r.refuse(c, protocol.Close{Code: wire.CodeProtocolError, Reason: wire.CutReason(err.Error())}, closedBadFrame)
 	}
 	if h.OpCode.IsControl() {
 		if c.overRateLimit(h.Length) {
@@ -123,14 +124,14 @@ func (r *reader) frame(c *conn) closeReason {
 		return r.control(c, h)
 	}
 	if h.OpCode == ws.OpBinary {
-		return r.refuse(c, protocol.CloseBinary, closedBinary)
+		return r.refuse(c, wire.CloseBinary, closedBinary)
 	}
 	limit := c.server.config.MaxMessageBytes
 	if r.deflated {
 		limit = maxDeflatedLen(limit)
 	}
 	if h.Length > int64(limit-r.messageLen()) { // a sum might overflow
-		return r.refuse(c, protocol.CloseTooBig, closedTooBig)
+		return r.refuse(c, wire.CloseTooBig, closedTooBig)
 	}
 	if c.overRateLimit(h.Length) {
 		return r.refuse(c, closeLimited, closedLimited)
@@ -151,7 +152,7 @@ func (r *reader) frame(c *conn) closeReason {
 		}
 	}
 	if !utf8.Valid(text) {
-		return r.refuse(c, protocol.CloseInvalidText, closedBadText)
+		return r.refuse(c, wire.CloseInvalidText, closedBadText)
 	}
 	c.server.metrics.received.Inc()
 	c.handling.Store(true)

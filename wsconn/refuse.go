@@ -11,6 +11,7 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/filehttp"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -96,11 +97,11 @@ func refusalFor(err error) *refusal {
 	case errors.Is(err, context.DeadlineExceeded):
 		return &refusal{reason: overloaded, text: notInTime, cause: err}
 	case errors.Is(err, room.ErrFull):
-		return &refusal{reason: roomFull, text: protocol.CloseRoomFull.Reason}
+		return &refusal{reason: roomFull, text: wire.CloseRoomFull.Reason}
 	case errors.Is(err, room.ErrClosed):
 		return refusedDraining()
 	case errors.Is(err, room.ErrDeleted):
-		return &refusal{reason: roomDeleted, text: protocol.CloseRoomDeleted.Reason}
+		return &refusal{reason: roomDeleted, text: wire.CloseRoomDeleted.Reason}
 	case errors.Is(err, room.ErrBanned):
 		return &refusal{reason: banned, text: closeFor(err).Reason}
 	case errors.As(err, &closer):
@@ -138,13 +139,13 @@ func unauthorizedFor(err error) *refusal {
 func refusalForCloser(why protocol.Close, err error) *refusal {
 	no := &refusal{text: why.Reason, cause: err}
 	switch {
-	case why == protocol.CloseRoomFull:
+	case why == wire.CloseRoomFull:
 		no.reason = roomFull
-	case why.Code == protocol.CodeRestart:
+	case why.Code == wire.CodeRestart:
 		no.reason = draining
-	case why.Code == protocol.CodeTryLater:
+	case why.Code == wire.CodeTryLater:
 		no.reason = overloaded
-	case why.Code == protocol.CodePolicy:
+	case why.Code == wire.CodePolicy:
 		no.reason = refused
 	default:
 		return nil

@@ -18,8 +18,8 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -109,10 +109,10 @@ func (s brokenStorage) Load(context.Context, string) (*room.Snapshot, error) { r
 func (s brokenStorage) Save(context.Context, string, *room.Snapshot) error   { return nil }
 
 // closeError is an error with a CloseSocket method.
-type closeError protocol.Close
+type closeError wire.Close
 
-func (e closeError) Error() string               { return "internal words" }
-func (e closeError) CloseSocket() protocol.Close { return protocol.Close(e) }
+func (e closeError) Error() string           { return "internal words" }
+func (e closeError) CloseSocket() wire.Close { return wire.Close(e) }
 
 // reasonError is an application error with a ClientReason method.
 type reasonError struct{ error }
@@ -158,13 +158,13 @@ func TestRefusalsSayWhy(t *testing.T) {
 			status: 503, reason: "authorizer_down", text: "authorization failed"},
 
 		"full":              {rooms: rooms(fmt.Errorf("room r: %w", room.ErrFull)), status: 429, reason: "room_full", text: "room is full"},
-		"full elsewhere":    {rooms: rooms(closeError(protocol.CloseRoomFull)), status: 429, reason: "room_full", text: "room is full"},
+		"full elsewhere":    {rooms: rooms(closeError(wire.CloseRoomFull)), status: 429, reason: "room_full", text: "room is full"},
 		"banned":            {rooms: rooms(fmt.Errorf("join r: %w", room.ErrBanned)), status: 403, reason: "banned", text: "the client is banned from the room"},
 		"deleted":           {rooms: rooms(fmt.Errorf("join r: %w", room.ErrDeleted)), status: 410, reason: "room_deleted", text: "the room was deleted"},
 		"closed":            {rooms: rooms(fmt.Errorf("left: %w", room.ErrClosed)), status: 503, reason: "draining", text: "server is restarting"},
-		"moves":             {rooms: rooms(closeError(protocol.CloseRestart)), status: 503, reason: "draining", text: "server is restarting"},
-		"overloaded":        {rooms: rooms(closeError{protocol.CodeTryLater, "server is overloaded"}), status: 503, reason: "overloaded", text: "server is overloaded"},
-		"refused by a room": {rooms: rooms(closeError(protocol.PolicyViolation("not you"))), status: 403, reason: "refused", text: "not you"},
+		"moves":             {rooms: rooms(closeError(wire.CloseRestart)), status: 503, reason: "draining", text: "server is restarting"},
+		"overloaded":        {rooms: rooms(closeError{wire.CodeTryLater, "server is overloaded"}), status: 503, reason: "overloaded", text: "server is overloaded"},
+		"refused by a room": {rooms: rooms(closeError(wire.PolicyViolation("not you"))), status: 403, reason: "refused", text: "not you"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			reg := prometheus.NewRegistry()

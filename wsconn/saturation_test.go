@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/wsconn"
 )
 

@@ -14,11 +14,12 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/overload"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/journal"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -115,7 +116,7 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	c.MaxMessageBytes = cmp.Or(c.MaxMessageBytes, protocol.DefaultMaxMessageBytes)
+	c.MaxMessageBytes = cmp.Or(c.MaxMessageBytes, wire.DefaultMaxMessageBytes)
 	c.MaxQueueBytes = cmp.Or(c.MaxQueueBytes, 8<<20)
 	c.MaxConnections = cmp.Or(c.MaxConnections, 100_000)
 	c.GatherDelay = max(0, cmp.Or(c.GatherDelay, 4*time.Millisecond))

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/pacing"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -40,11 +41,11 @@ func (c *conn) queueMovesLocked() {
 
 // admitLocked queues a frame, or closes the socket if its queue is full.
 func (c *conn) admitLocked(f protocol.Frame) {
-	switch wire := f.Wire(); {
+	switch framed := f.Wire(); {
 	case c.closing:
-	case !c.admit(wire, c.server.config.MaxQueueBytes):
-		c.closeLocked(protocol.CloseSlowConsumer, closedSlow)
-	case isLarge(wire):
-		c.server.config.Budget.Hold(wire)
+	case !c.admit(framed, c.server.config.MaxQueueBytes):
+		c.closeLocked(wire.CloseSlowConsumer, closedSlow)
+	case isLarge(framed):
+		c.server.config.Budget.Hold(framed)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/weftsync/weft/authz/internal/authz"
+	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/authz/internal/authztest"
 	"github.com/weftsync/weft/room"
 )

@@ -16,7 +16,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/weftsync/weft/authz/internal/authz"
+	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/authz/internal/call"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/rolename"
@@ -277,7 +277,7 @@ func (j *Authorizer) Close() error {
 // that the key set could not be fetched.
 func (j *Authorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant, error) {
 	grant, err := j.decide(ctx, info)
-	return grant, authz.AsOutage(err)
+	return grant, call.AsOutage(err)
 }
 
 func (j *Authorizer) decide(ctx context.Context, info authz.Info) (room.Grant, error) {

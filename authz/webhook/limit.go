@@ -3,7 +3,7 @@ package webhook
 import (
 	"net"
 
-	"github.com/weftsync/weft/authz/internal/authz"
+	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/flow"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/authz/internal/authz"
+	"github.com/weftsync/weft/authz"
 )
 
 // Existing sessions go first, and a flood from one address does not starve another.

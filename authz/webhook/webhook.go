@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/weftsync/weft/authz/internal/authz"
+	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/authz/internal/call"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/jsonid"
@@ -144,7 +144,7 @@ type webhookRequest struct {
 // Authorize asks the endpoint.
 func (w *Authorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant, error) {
 	grant, err := w.decide(ctx, info)
-	return grant, authz.AsOutage(err)
+	return grant, call.AsOutage(err)
 }
 
 func (w *Authorizer) decide(ctx context.Context, info authz.Info) (room.Grant, error) {

@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/authz/internal/authz"
+	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/authz/internal/authztest"
 	"github.com/weftsync/weft/room"
 )

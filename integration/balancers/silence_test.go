@@ -16,7 +16,7 @@ import (
 	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // The files' timeouts of a minute, and Weft's ping interval, are shortened here.
@@ -165,7 +165,7 @@ func (s *socketGroup) read(ctx context.Context, conn *canvas.Conn) {
 	for err == nil {
 		_, _, err = conn.Read(ctx)
 	}
-	if canvas.EndOf(err).Code == int(protocol.CodeRestart) {
+	if canvas.EndOf(err).Code == int(wire.CodeRestart) {
 		s.drained.Add(1)
 	} else {
 		s.cut.Add(1)

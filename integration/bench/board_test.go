@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/integration/replay"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/rulesfile"
 )

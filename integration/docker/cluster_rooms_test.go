@@ -13,8 +13,8 @@ import (
 
 	"github.com/weftsync/weft/cluster"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // A room behaves the same on several nodes as on one.
@@ -188,13 +188,13 @@ func testClusterSessions(c *nodes) {
 	for what, err := range map[string]error{
 		"permission": d.SetPermission(c.Context(), roomID, "nobody", room.ReadOnly),
 		"metadata":   d.SetMetadata(c.Context(), roomID, "nobody", nil),
-		"disconnect": d.Disconnect(c.Context(), roomID, "nobody", protocol.CloseRestart),
+		"disconnect": d.Disconnect(c.Context(), roomID, "nobody", wire.CloseRestart),
 	} {
 		if !errors.Is(err, room.ErrNoSession) {
 			c.Errorf("%s of an unknown session: %v", what, err)
 		}
 	}
-	if err := d.Disconnect(c.Context(), roomID, bob.session.ID(), protocol.PolicyViolation("out")); err != nil {
+	if err := d.Disconnect(c.Context(), roomID, bob.session.ID(), wire.PolicyViolation("out")); err != nil {
 		c.Fatal(err)
 	}
 	bob.isClosed(1008)

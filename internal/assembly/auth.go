@@ -10,10 +10,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // authWatch wraps an authorizer to count its results and track whether it is down.
@@ -95,7 +95,7 @@ func (a admission) Authorize(ctx context.Context, info authz.Info) (room.Grant, 
 func (a admission) IgnoresContextValues() bool { return !a.node.KeepContextValues }
 
 // CloseRevoked closes the socket of a client whose access was revoked.
-var CloseRevoked = protocol.PolicyViolation("access was revoked")
+var CloseRevoked = wire.PolicyViolation("access was revoked")
 
 // UseRevocations reads a list, and then enforces it on clients. After a failure, [revoke.List.Run] retries and reports
 // it.

@@ -8,8 +8,8 @@ import (
 	"github.com/weftsync/weft/cluster"
 	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/wsconn"
 )
@@ -25,7 +25,7 @@ type sharedRooms struct {
 // clusterNode is the subset of [cluster.Node] used here.
 type clusterNode interface {
 	room.Host
-	Leave(ctx context.Context, c protocol.Close) error
+	Leave(ctx context.Context, c wire.Close) error
 }
 
 // joinCluster joins the configured cluster. It returns an error of the config if Redis responds but needs
@@ -73,7 +73,7 @@ func (n *Node) joinCluster(ctx context.Context) (_ *sharedRooms, err error) {
 	n.Health.addCheck(incidentsCheck, func() []string { return recentIncidents(node) })
 	n.watchAppStorage(func() room.Stats { return node.Stats().Stats })
 	if err := wsconn.RegisterRooms(n.Metrics, func() room.Stats { return node.Stats().Stats }); err != nil {
-		return nil, errors.Join(err, node.Leave(ctx, protocol.CloseRestart))
+		return nil, errors.Join(err, node.Leave(ctx, wire.CloseRestart))
 	}
 	shared := &sharedRooms{clusterNode: node, timeout: n.DrainTimeout, ended: func() {}}
 	if config.Webhooks != nil {
@@ -120,5 +120,5 @@ func (s *sharedRooms) drop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), s.timeout)
 	defer cancel()
 	defer s.ended()
-	return s.Leave(ctx, protocol.CloseRestart)
+	return s.Leave(ctx, wire.CloseRestart)
 }

@@ -13,8 +13,8 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -22,14 +22,14 @@ import (
 type fakeNode struct {
 	room.Host
 	leave func(ctx context.Context) error
-	left  []protocol.Close
+	left  []wire.Close
 }
 
 func (f *fakeNode) Connect(context.Context, string, room.ConnectOptions) (room.Session, error) {
 	return nil, room.ErrClosed
 }
 
-func (f *fakeNode) Leave(ctx context.Context, c protocol.Close) error {
+func (f *fakeNode) Leave(ctx context.Context, c wire.Close) error {
 	f.left = append(f.left, c)
 	return f.leave(ctx)
 }
@@ -59,7 +59,7 @@ func TestSharedRoomsAreHandedOverBeforeExit(t *testing.T) {
 		if took := time.Since(began); took != 7*time.Second {
 			t.Errorf("took %v", took)
 		}
-		if !slices.Equal(node.left, []protocol.Close{protocol.CloseRestart}) || ready != "shutting down" || taken != http.StatusServiceUnavailable {
+		if !slices.Equal(node.left, []wire.Close{wire.CloseRestart}) || ready != "shutting down" || taken != http.StatusServiceUnavailable {
 			t.Errorf("left with %v, while /readyz said %q and a new socket got %d", node.left, ready, taken)
 		}
 		if err == nil || !strings.Contains(err.Error(), "3 partitions are still here") {

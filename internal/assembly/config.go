@@ -11,11 +11,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/files"
-	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/webhook"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/wsconn"

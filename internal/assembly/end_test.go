@@ -14,8 +14,8 @@ import (
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/cluster"
 	"github.com/weftsync/weft/internal/testutil/program"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -44,10 +44,10 @@ func (f *fakeStorage) Save(ctx context.Context, _ string, _ *room.Snapshot) erro
 
 func (f *fakeStorage) Close() error { f.ended = true; return nil }
 
-type fakeSocket struct{ closed []protocol.Close }
+type fakeSocket struct{ closed []wire.Close }
 
-func (*fakeSocket) Send(protocol.Frame)      {}
-func (s *fakeSocket) Close(c protocol.Close) { s.closed = append(s.closed, c) }
+func (*fakeSocket) Send(wire.Frame)      {}
+func (s *fakeSocket) Close(c wire.Close) { s.closed = append(s.closed, c) }
 
 // endOn opens room r on storage, edits it if edit, and shuts down within a
 // minute.
@@ -84,7 +84,7 @@ func TestShutDownSaves(t *testing.T) {
 		if err != nil || saves != 1 || !storage.ended || log != "" {
 			t.Errorf("saves %d, storage closed: %v, error %v, log %s", saves, storage.ended, err, log)
 		}
-		if len(socket.closed) != 1 || socket.closed[0] != protocol.CloseRestart {
+		if len(socket.closed) != 1 || socket.closed[0] != wire.CloseRestart {
 			t.Errorf("the socket is closed with %v", socket.closed)
 		}
 	})

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/journal"
 )
 
 func TestChecksBecomeFindings(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/room/journal"
+	"github.com/weftsync/weft/internal/journal"
 )
 
 // eventsFunc is an eventSource.

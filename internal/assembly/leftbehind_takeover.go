@@ -9,7 +9,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/wal"
 )
 

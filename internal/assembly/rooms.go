@@ -8,12 +8,12 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/internal/transient"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/wsconn"
@@ -91,7 +91,7 @@ func cordonLines(s room.NodeState) []string {
 
 // CloseAll is that of the manager, except that a fenced node does not retry its saves, and that a room which an
 // application's storage rejects does not block the shutdown.
-func (l *localRooms) CloseAll(ctx context.Context, c protocol.Close) error {
+func (l *localRooms) CloseAll(ctx context.Context, c wire.Close) error {
 	if f := l.storage.fence; f != nil && errors.Is(context.Cause(f.ctx), archive.ErrFenced) {
 		ctx = context.WithoutCancel(ctx)
 	}
@@ -142,7 +142,7 @@ func (l *localRooms) unsaved() string {
 func (l *localRooms) host() room.Host { return l.Manager }
 
 func (l *localRooms) drop() error {
-	return errors.Join(l.CloseAll(context.Background(), protocol.CloseRestart), l.close())
+	return errors.Join(l.CloseAll(context.Background(), wire.CloseRestart), l.close())
 }
 
 // reportUnsaved logs each of the errors that err joins, and counts them.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -89,7 +89,7 @@ func (f *fence) enforce(rooms *room.Manager, hooks *localWebhooks, log *slog.Log
 			level = slog.LevelInfo
 		}
 		log.Log(ctx, level, "this node closes its sockets, and serves no rooms for as long as another has the archive", "reason", why)
-		err := rooms.CloseAll(saving, protocol.CloseRestart)
+		err := rooms.CloseAll(saving, wire.CloseRestart)
 		if err != nil {
 			f.single.NotAllSaved()
 		}

@@ -14,7 +14,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/internal/budget"
 )
 
 // Small is the most that a step may take without a reservation, in bytes. Small edits pass even on a full node.

@@ -1,6 +1,6 @@
 package driver
 
-import "github.com/weftsync/weft/room/budget"
+import "github.com/weftsync/weft/internal/budget"
 
 // Backlog holds a session's messages while a large diff is being built for it, because they must
 // not be sent before the diff. The zero value is empty.

@@ -3,7 +3,7 @@ package driver
 import (
 	"context"
 
-	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/internal/budget"
 )
 
 // Check runs an archive's check of a room's history; see room.Archive. Checks are samples that nothing depends on, so one

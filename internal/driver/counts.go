@@ -3,15 +3,15 @@ package driver
 import (
 	"time"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Counts coalesces client count messages while many clients join or leave, since clients only
 // display the latest count. The code that delivers a room's messages keeps one per room. The zero
 // value is ready to use.
 type Counts struct {
-	next    time.Time      // earliest time to send the next count
-	waiting protocol.Frame // the pending count; zero if none
+	next    time.Time  // earliest time to send the next count
+	waiting wire.Frame // the pending count; zero if none
 }
 
 const (
@@ -24,7 +24,7 @@ const (
 
 // Hold reports whether f, a broadcast to the given number of clients, is a count that should be
 // deferred. If d is not 0, the caller must call [Counts.Take] after d.
-func (c *Counts) Hold(f protocol.Frame, clients int, now time.Time) (d time.Duration, held bool) {
+func (c *Counts) Hold(f wire.Frame, clients int, now time.Time) (d time.Duration, held bool) {
 	switch {
 	case !f.IsClientCount():
 		return 0, false
@@ -35,15 +35,15 @@ func (c *Counts) Hold(f protocol.Frame, clients int, now time.Time) (d time.Dura
 		c.waiting = f
 		return c.next.Sub(now), true
 	}
-	c.waiting = protocol.Frame{} // superseded by f
+	c.waiting = wire.Frame{} // superseded by f
 	c.next = now.Add(time.Duration(clients) * delayPerRecipient)
 	return 0, false
 }
 
 // Take returns the deferred count, or the zero Frame if a newer one has since been sent.
-func (c *Counts) Take(clients int, now time.Time) protocol.Frame {
+func (c *Counts) Take(clients int, now time.Time) wire.Frame {
 	f := c.waiting
-	c.waiting = protocol.Frame{}
+	c.waiting = wire.Frame{}
 	if !f.IsZero() {
 		c.next = now.Add(time.Duration(clients) * delayPerRecipient)
 	}

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Cursors counts the sessions of a room whose presence has changed just now. The code that delivers a room's messages
@@ -21,7 +21,7 @@ type Cursors struct {
 const cursorWindow = 500 * time.Millisecond
 
 // Note takes a broadcast, and the session that has caused it.
-func (c *Cursors) Note(session string, f protocol.Frame) {
+func (c *Cursors) Note(session string, f wire.Frame) {
 	if session == "" || !f.HasPresence() {
 		return
 	}

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Diffs builds large diffs without blocking their rooms, as memory and the CPU allow. All who want
@@ -23,7 +23,7 @@ type Diffs[W comparable] struct {
 	Go func(func())
 	// Send delivers a frame, which is zero if the diff is empty. It is called with no lock held. The
 	// frame counts against the budget until Send returns.
-	Send func(room string, to []W, f protocol.Frame)
+	Send func(room string, to []W, f wire.Frame)
 	// Link, if set, delays the diffs of recipients that cannot take more yet.
 	Link Link[W]
 
@@ -140,7 +140,7 @@ func (d *Diffs[W]) build(ctx context.Context, p *pendingDiff[W]) (built bool) {
 	if !compute(ctx, d.CPU, flow.Work(p.room, p.diff.Bound()), measure) || err != nil || !claim.Grow(ctx.Done(), size) {
 		return false
 	}
-	var f protocol.Frame
+	var f wire.Frame
 	compute(ctx, d.CPU, flow.Work(p.room, size), func() {
 		if built = d.Link == nil || !d.Link.Behind(p.first); built {
 			f = p.narrowed.Frame()

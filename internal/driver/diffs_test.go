@@ -11,7 +11,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/output"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // slowLink holds back the recipients whose names begin with "slow", until it is opened.
@@ -38,7 +38,7 @@ func TestDiffIsNotBuiltForASessionThatHasLeft(t *testing.T) {
 		cpu, release := blockedCPU(t)
 		var tasks sync.WaitGroup
 		var sent atomic.Bool
-		d := Diffs[string]{CPU: cpu, Go: tasks.Go, Send: func(string, []string, protocol.Frame) { sent.Store(true) }}
+		d := Diffs[string]{CPU: cpu, Go: tasks.Go, Send: func(string, []string, wire.Frame) { sent.Store(true) }}
 		over := d.Want(t.Context(), "r", output.WholeDiff(new(document.Snapshot)), "a")
 		synctest.Wait()
 		d.Cancel("r", "a")
@@ -55,7 +55,7 @@ func TestSlowRecipientsDelayOnlyThemselves(t *testing.T) {
 		cpu, release := blockedCPU(t)
 		var tasks sync.WaitGroup
 		link, sent := slowLink{make(chan struct{})}, make(chan []string)
-		d := Diffs[string]{CPU: cpu, Go: tasks.Go, Link: link, Send: func(_ string, to []string, _ protocol.Frame) { sent <- to }}
+		d := Diffs[string]{CPU: cpu, Go: tasks.Go, Link: link, Send: func(_ string, to []string, _ wire.Frame) { sent <- to }}
 		diff := output.WholeDiff(new(document.Snapshot))
 		for _, who := range []string{"slow 1", "fast 1", "slow 2", "fast 2"} {
 			d.Want(t.Context(), "r", diff, who)
@@ -86,7 +86,7 @@ func TestSearchEndsWithItsOwnerOrItsTimeLimit(t *testing.T) {
 			owner, cancel := context.WithTimeout(t.Context(), life)
 			defer cancel()
 			var tasks sync.WaitGroup
-			d := Diffs[string]{CPU: cpu, Go: tasks.Go, Send: func(string, []string, protocol.Frame) { t.Error("an unfinished search was sent") }}
+			d := Diffs[string]{CPU: cpu, Go: tasks.Go, Send: func(string, []string, wire.Frame) { t.Error("an unfinished search was sent") }}
 			began := time.Now()
 			d.Want(owner, "r", output.PartDiff(new(document.Snapshot), endless), "a")
 			tasks.Wait()

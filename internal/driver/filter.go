@@ -8,7 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // PatchFilter checks a change before anyone else sees it. Its alias in package room states the contract.
@@ -19,12 +19,12 @@ type PatchFilter func(ctx context.Context, s engine.SessionInfo, patches json.Ra
 // The room ignores a reader's patches anyway. They are stripped here if they are too long to be
 // worth forwarding, or if there is a filter: the session might be a writer by the time they reach
 // the room, and they would be applied unfiltered.
-func (in *Inbound) screen(s InboundSession, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
+func (in *Inbound) screen(s InboundSession, parser *wire.Parser, text []byte, m *wire.Message) ([]byte, *wire.Message, error) {
 	_, remote := s.(RemoteSession)
 	filtered := in.config.FilterPatch != nil && len(m.Document.Patches) > 0
 	if (filtered || remote && len(text) >= longMessage) && in.isReader(s) {
 		m.Presence.Raw = patch.KeysOnly(&m.Presence)
-		text = patch.Rewrite(m, &protocol.List{Raw: []byte("[]")})
+		text = patch.Rewrite(m, &wire.List{Raw: []byte("[]")})
 		m, err := in.parse(s, parser, text)
 		return text, m, err
 	}
@@ -47,14 +47,14 @@ func (in *Inbound) isReader(s InboundSession) bool {
 }
 
 // filter runs a message through the filter and returns the message to apply.
-func (in *Inbound) filter(s InboundSession, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
+func (in *Inbound) filter(s InboundSession, parser *wire.Parser, text []byte, m *wire.Message) ([]byte, *wire.Message, error) {
 	info, err := s.Info()
 	if err != nil { // the session has left
 		return text, m, nil
 	}
 	edits := m.Document
 	marks := patch.TakeMarks(&edits) // they are no edits, and a filter could refuse them as deletions
-	if slices.ContainsFunc(marks, func(p protocol.ComponentPatch) bool { return p.Exists != protocol.Deletes || len(p.Fields) > 1 }) {
+	if slices.ContainsFunc(marks, func(p wire.ComponentPatch) bool { return p.Exists != wire.Deletes || len(p.Fields) > 1 }) {
 		edits, marks = m.Document, nil // a room of an edition without marks would pass that content on
 	}
 	if len(edits.Patches) == 0 {
@@ -64,9 +64,9 @@ func (in *Inbound) filter(s InboundSession, parser *protocol.Parser, text []byte
 	if err == nil && bytes.Equal(patches, edits.Raw) {
 		return text, m, nil
 	}
-	instead := &protocol.List{Raw: []byte("[]")}
+	instead := &wire.List{Raw: []byte("[]")}
 	if err == nil && len(patches) > 0 {
-		var checked *protocol.Message
+		var checked *wire.Message
 		if checked, err = patch.Parse(patches, in.config.Limits); err == nil {
 			instead = &checked.Document
 		}

@@ -13,13 +13,13 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/internal/rolename"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/journal"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Host has those methods of room.Host, Guarder, Restorer and Exporter that are one request to a room.
@@ -27,7 +27,7 @@ import (
 type Host struct {
 	// Ask sends a request to a room. If the room refuses it, Ask returns both the answer and its Err.
 	Ask    func(ctx context.Context, room string, r *request.Request) (*request.Answer, error)
-	Limits protocol.Limits
+	Limits wire.Limits
 	// Reserve waits until a room that has just been loaded has the given bytes to carry out an API request. It returns
 	// the errors of budget.Budget.Reserve. Otherwise the caller must call release, with whether the room has answered.
 	Reserve func(ctx context.Context, room string, r *request.Request, work int) (release func(answered bool), err error)
@@ -85,14 +85,14 @@ func WithMissing(ctx context.Context, to *meta.Positions) context.Context {
 	return context.WithValue(ctx, missingKey{}, to)
 }
 
-var errBadUser = fmt.Errorf("the subject on whose behalf a room is changed must be UTF-8 of at most %d bytes", protocol.MaxID)
+var errBadUser = fmt.Errorf("the subject on whose behalf a room is changed must be UTF-8 of at most %d bytes", wire.MaxID)
 
 // send sends a request with the context's subject and user.
 func (h Host) send(ctx context.Context, room string, r *request.Request) (*request.Answer, error) {
 	if !r.Kind.Reads() {
 		r.Subject, _ = ctx.Value(subjectKey{}).(string)
 		r.User, _ = ctx.Value(userKey{}).(string)
-		if protocol.IsLongID(r.User) || !utf8.ValidString(r.User) {
+		if wire.IsLongID(r.User) || !utf8.ValidString(r.User) {
 			return nil, errBadUser
 		}
 	}
@@ -265,8 +265,8 @@ func MetadataChange(metadata json.RawMessage) engine.Grant {
 }
 
 // Kick returns what a disconnected session's socket is closed with.
-func Kick(c protocol.Close) protocol.Close {
-	c.Code = cmp.Or(c.Code, protocol.CodeNormal)
+func Kick(c wire.Close) wire.Close {
+	c.Code = cmp.Or(c.Code, wire.CodeNormal)
 	return c
 }
 

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/jsonid"
 	"github.com/weftsync/weft/internal/rolename"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // bearer is what a session's latest token says of its holder.
@@ -70,7 +70,7 @@ func member(object json.RawMessage, name string) string {
 
 // identify sets the identity fields in a page's presence. After a new token or new rules, the next update of their
 // component carries them all. A backend's presence is left as it is.
-func (x *Intake) identify(s InboundSession, set *rules.Set, presence *protocol.List) (found []rules.Violation, changed bool) {
+func (x *Intake) identify(s InboundSession, set *rules.Set, presence *wire.List) (found []rules.Violation, changed bool) {
 	if len(set.Identity) == 0 || len(presence.Patches) == 0 {
 		return nil, false
 	}

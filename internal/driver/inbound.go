@@ -12,10 +12,10 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/journal"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Inbound handles the messages that sessions send, wherever their rooms are. It parses messages,
@@ -32,7 +32,7 @@ type Inbound struct {
 
 // InboundConfig configures an [Inbound]. All fields are required unless noted.
 type InboundConfig struct {
-	Limits           protocol.Limits
+	Limits           wire.Limits
 	AuthorizeTimeout time.Duration
 	Logger           *slog.Logger
 	Violations       *atomic.Int64 // counts malformed messages
@@ -53,11 +53,11 @@ type InboundSession interface {
 	Info() (engine.SessionInfo, error)
 	// Handle handles a message that arrived at time came, and reports whether the session accepted
 	// it. m is valid only during the call.
-	Handle(m *protocol.Message, came time.Time) bool
+	Handle(m *wire.Message, came time.Time) bool
 	// Regrant changes the session's grant and reports whether the session is still in the room.
 	Regrant(g engine.Grant) bool
 	// Refuse closes the session's socket and removes the session.
-	Refuse(c protocol.Close)
+	Refuse(c wire.Close)
 	// Go runs a task that the session's room or node waits for before shutting down. If the session
 	// has left, Go does nothing and returns false.
 	Go(task func()) bool
@@ -82,14 +82,14 @@ func NewInbound(ctx context.Context, c InboundConfig) *Inbound {
 	in := &Inbound{ctx: ctx, config: c}
 	in.malformed, in.refusals = rate.Sometimes{First: 5, Interval: time.Second}, rate.Sometimes{First: 5, Interval: time.Second}
 	in.unknownRoles = rate.Sometimes{First: 5, Interval: time.Minute}
-	in.parsers.New = func() any { return protocol.NewParser(c.Limits) }
+	in.parsers.New = func() any { return wire.NewParser(c.Limits) }
 	return in
 }
 
 // longMessage is the length at which a message must wait for the CPU.
 const longMessage = 16 << 10
 
-func (in *Inbound) parse(s InboundSession, p *protocol.Parser, text []byte) (*protocol.Message, error) {
+func (in *Inbound) parse(s InboundSession, p *wire.Parser, text []byte) (*wire.Message, error) {
 	if len(text) >= longMessage {
 		defer in.acquireCPU(s, len(text))()
 	}
@@ -106,11 +106,11 @@ func (in *Inbound) acquireCPU(s InboundSession, size int) (end func()) {
 }
 
 // closeGrantUnknown is sent before the ack, so the client sends its message again.
-var closeGrantUnknown = protocol.Close{Code: protocol.CodeTryLater, Reason: "the session's permission could not be confirmed; reconnect later"}
+var closeGrantUnknown = wire.Close{Code: wire.CodeTryLater, Reason: "the session's permission could not be confirmed; reconnect later"}
 
 // shorten returns the text to parse in place of a very long message. A reader's, such as a page's whole initial state,
 // is shortened first: the socket handler has reserved no memory for parsing it.
-func (in *Inbound) shorten(s InboundSession, parser *protocol.Parser, text []byte) []byte {
+func (in *Inbound) shorten(s InboundSession, parser *wire.Parser, text []byte) []byte {
 	if info, err := s.Info(); err != nil {
 		return nil // the session has left
 	} else if info.Permission == engine.ReadWrite {
@@ -138,21 +138,21 @@ type Intake struct {
 // there is one. Otherwise it returns nil.
 func (in *Inbound) Receive(s InboundSession, x *Intake, text []byte) (taken []byte) {
 	came := time.Now()
-	parser := in.parsers.Get().(*protocol.Parser)
-	if len(text) > protocol.LongestParsed {
+	parser := in.parsers.Get().(*wire.Parser)
+	if len(text) > wire.LongestParsed {
 		text = in.shorten(s, parser, text)
 	} else {
 		text = in.withoutInternal(s, text)
 	}
 	m, err := in.parse(s, parser, text)
-	if err == nil && m.Kind != protocol.AuthRefresh && m.Kind != protocol.Ignored {
+	if err == nil && m.Kind != wire.AuthRefresh && m.Kind != wire.Ignored {
 		x.module = x.module || m.Module
 		text, m, err = in.screen(s, parser, text, m)
 		if set := rules.Current(in.config.Rules); err == nil && set != nil {
 			text, m, err = in.applyRules(s, x, set, parser, text, m)
 		}
 	}
-	switch violation, invalid := errors.AsType[*protocol.Violation](err); {
+	switch violation, invalid := errors.AsType[*wire.Violation](err); {
 	case invalid:
 		violations := in.config.Violations.Add(1)
 		in.malformed.Do(func() {
@@ -160,9 +160,9 @@ func (in *Inbound) Receive(s InboundSession, x *Intake, text []byte) (taken []by
 			in.config.Logger.Info("a message is malformed; its sender is disconnected", "room", roomID, "session", session, "at", violation.Member, "count", violations)
 		})
 		s.Refuse(violation.Close())
-	case m.Kind == protocol.AuthRefresh:
+	case m.Kind == wire.AuthRefresh:
 		x.refresh(in, s, m.Token)
-	case m.Kind != protocol.Ignored:
+	case m.Kind != wire.Ignored:
 		if x.reminder.note(s, m); s.Handle(m, came) {
 			taken = text
 		}
@@ -212,7 +212,7 @@ var authorizeBackoff = flow.Backoff{First: time.Second, Max: 30 * time.Second, E
 // message could carry megabytes.
 const MaxToken = 16 << 10
 
-var closeLongToken = protocol.PolicyViolation("token is too long; send one of at most 16 KiB")
+var closeLongToken = wire.PolicyViolation("token is too long; send one of at most 16 KiB")
 
 // refresh authorizes a session with a new token and changes its grant, or closes
 // it if the token is refused.
@@ -293,7 +293,7 @@ func (r *Refresher) authorize(in *Inbound, s InboundSession, token string) bool 
 		return true
 	}
 	if err != nil {
-		in.refuseToken(s, protocol.PolicyViolation(ClientReason(err)))
+		in.refuseToken(s, wire.PolicyViolation(ClientReason(err)))
 		return false
 	}
 	r.mu.Lock()
@@ -305,7 +305,7 @@ func (r *Refresher) authorize(in *Inbound, s InboundSession, token string) bool 
 	return s.Regrant(grant)
 }
 
-func (in *Inbound) refuseToken(s InboundSession, why protocol.Close) {
+func (in *Inbound) refuseToken(s InboundSession, why wire.Close) {
 	in.refusals.Do(func() {
 		roomID, session, _ := s.Describe()
 		in.config.Logger.Info("a token refresh was refused; the session is closed", "room", roomID, "session", session)

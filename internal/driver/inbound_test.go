@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // countingSession counts the messages that it is handed.
@@ -18,7 +18,7 @@ type countingSession struct {
 	handled atomic.Int32
 }
 
-func (s *countingSession) Handle(*protocol.Message, time.Time) bool {
+func (s *countingSession) Handle(*wire.Message, time.Time) bool {
 	s.handled.Add(1)
 	return true
 }

@@ -12,9 +12,9 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/near"
 	"github.com/weftsync/weft/internal/rolename"
-	"github.com/weftsync/weft/internal/rules"
 )
 
 // Ban bans a client or lifts its ban.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/weftsync/weft/internal/usertext"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // internalPrefix begins the quoted name of every member that a node adds to a message for the room's owner.
@@ -26,7 +26,7 @@ func (in *Inbound) withoutInternal(s InboundSession, text []byte) []byte {
 	}
 	for copied := false; dec.PeekKind() == '"'; {
 		name, err := dec.ReadValue()
-		if err == nil && bytes.HasPrefix(protocol.Canonical(name), internalPrefix) {
+		if err == nil && bytes.HasPrefix(wire.Canonical(name), internalPrefix) {
 			if !copied {
 				text, copied = bytes.Clone(text), true
 			}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 type permittedSession struct {
@@ -22,11 +22,11 @@ func (s *permittedSession) Info() (info engine.SessionInfo, _ error) {
 }
 
 // forwarded returns a session's message as the room's owner reads it.
-func forwarded(t *testing.T, c InboundConfig, p engine.Permission, text string) *protocol.Message {
+func forwarded(t *testing.T, c InboundConfig, p engine.Permission, text string) *wire.Message {
 	t.Helper()
 	sent := []byte(text)
-	m, err := protocol.NewParser(c.Limits).Parse(NewInbound(t.Context(), c).Receive(&permittedSession{permission: p}, new(Intake), sent))
-	if err != nil || m.Kind == protocol.Ignored || string(sent) != text {
+	m, err := wire.NewParser(c.Limits).Parse(NewInbound(t.Context(), c).Receive(&permittedSession{permission: p}, new(Intake), sent))
+	if err != nil || m.Kind == wire.Ignored || string(sent) != text {
 		t.Fatalf("%.200s was dropped or modified: %v", text, err)
 	}
 	return m
@@ -41,7 +41,7 @@ func TestInternalMembersOfASessionAreIgnored(t *testing.T) {
 		`"weft:tell":[],"\ud800":{"a":1,"a":2},"weft:tell":[{"e/c":{}}]`,
 		`"weft:tell":7`,
 	} {
-		for _, rest := range []string{`"patch"`, `"reconnect","protocolVersion":2`, `"patch","pad":"` + strings.Repeat("x", protocol.LongestParsed) + `"`} {
+		for _, rest := range []string{`"patch"`, `"reconnect","protocolVersion":2`, `"patch","pad":"` + strings.Repeat("x", wire.LongestParsed) + `"`} {
 			for _, p := range []engine.Permission{engine.ReadWrite, engine.ReadOnly} {
 				m := forwarded(t, InboundConfig{}, p, ` {`+members+`,"ephemeralPatches":`+presence+`,"type":`+rest+`}`)
 				if m.Correct.Raw != nil || m.CorrectAll || string(m.Presence.Raw) != presence {
@@ -65,7 +65,7 @@ func TestFieldOfASessionIsNoInternalMark(t *testing.T) {
 }
 
 func TestBackendsPatchesBringNoInternalMember(t *testing.T) {
-	if _, err := request.NewWrite(request.Write{Patches: []byte(`[{"e/c":{}}],"weft:tell":[{"e/c":{}}]`)}, protocol.Limits{}); err == nil {
+	if _, err := request.NewWrite(request.Write{Patches: []byte(`[{"e/c":{}}],"weft:tell":[{"e/c":{}}]`)}, wire.Limits{}); err == nil {
 		t.Error("the write is accepted")
 	}
 }

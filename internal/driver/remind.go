@@ -5,7 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // remindAfter is when a page that has returned with offline edits is corrected once more; see [request.AskRemind].
@@ -18,9 +18,9 @@ type reminder struct {
 }
 
 // note starts the timer at a reconnect with offline edits, and starts it again at the answer to a resync.
-func (r *reminder) note(s InboundSession, m *protocol.Message) {
+func (r *reminder) note(s InboundSession, m *wire.Message) {
 	switch {
-	case r.timer == nil && m.Kind == protocol.Reconnect && len(m.Document.Patches)+len(m.Correct.Patches) > 0:
+	case r.timer == nil && m.Kind == wire.Reconnect && len(m.Document.Patches)+len(m.Correct.Patches) > 0:
 		_, session, _ := s.Describe()
 		if room, ok := s.(RequestSender); ok {
 			r.timer = time.AfterFunc(remindAfter, func() {

@@ -6,7 +6,7 @@ import (
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/policy"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 // NewRepair is [policy.NewRepair] within the memory of an API request, which holds the given bytes besides s. The

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/room/budget"
 )
 
 const (

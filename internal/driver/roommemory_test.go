@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/internal/budget"
 )
 
 const memoryLimit = 1 << 30

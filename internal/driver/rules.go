@@ -11,13 +11,13 @@ import (
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // applyRules returns a page's message without the values that break the rules. A reader's is checked too, since the
 // session may be a writer by the time it reaches the room.
-func (in *Inbound) applyRules(s InboundSession, x *Intake, set *rules.Set, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
+func (in *Inbound) applyRules(s InboundSession, x *Intake, set *rules.Set, parser *wire.Parser, text []byte, m *wire.Message) ([]byte, *wire.Message, error) {
 	document, presence := in.inspect(s, set, m, len(text))
 	if document != nil && !set.Report {
 		if x.module {
@@ -31,7 +31,7 @@ func (in *Inbound) applyRules(s InboundSession, x *Intake, set *rules.Set, parse
 	forged, changed := x.identify(s, set, &m.Presence)
 	if found := slices.Concat(document, presence, forged); len(found) > 0 {
 		room, _, client := s.Describe()
-		rules.Note(in.config.Rules, in.config.Journal, room, cmp.Or(cmp.Or(x.bearer.Load(), &nobody).subject, client), found)
+		NoteViolations(in.config.Rules, in.config.Journal, room, cmp.Or(cmp.Or(x.bearer.Load(), &nobody).subject, client), found)
 		changed = !set.Report
 	}
 	if !changed {
@@ -42,7 +42,7 @@ func (in *Inbound) applyRules(s InboundSession, x *Intake, set *rules.Set, parse
 	return text, m, err
 }
 
-func (in *Inbound) inspect(s InboundSession, set *rules.Set, m *protocol.Message, size int) (document, presence []rules.Violation) {
+func (in *Inbound) inspect(s InboundSession, set *rules.Set, m *wire.Message, size int) (document, presence []rules.Violation) {
 	if size >= longMessage {
 		defer in.acquireCPU(s, size)()
 	}
@@ -93,7 +93,7 @@ func (h Host) applyRules(ctx context.Context, room string, r *request.Request, s
 		}
 	}
 	if !r.DryRun {
-		rules.Note(h.Rules, h.Journal, room, cmp.Or(r.User, r.Subject, r.Client, "server"), found)
+		NoteViolations(h.Rules, h.Journal, room, cmp.Or(r.User, r.Subject, r.Client, "server"), found)
 	}
 	switch {
 	case found == nil || set.Report || err != nil:

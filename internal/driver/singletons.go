@@ -7,8 +7,8 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // inspectWrite returns the violations in a backend's write. An update creates a singleton that is missing, and then needs a
@@ -31,7 +31,7 @@ func (h Host) inspectWrite(ctx context.Context, room string, patches []byte, set
 	}
 	singletons := document.Open(s)
 	for _, v := range ifMissing {
-		if singletons.Live(protocol.AppendQuoted(nil, v.Key)) == nil {
+		if singletons.Live(wire.AppendQuoted(nil, v.Key)) == nil {
 			found = append(found, v)
 		}
 	}

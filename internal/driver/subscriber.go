@@ -3,9 +3,9 @@ package driver
 import (
 	"sync/atomic"
 
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/trace"
+	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Subscriber is a session on the node that has its socket. T is what waits in its backlog. The
@@ -20,8 +20,8 @@ type Subscriber[T any] struct {
 
 // Socket has the methods of room.Socket.
 type Socket interface {
-	Send(protocol.Frame)
-	Close(protocol.Close)
+	Send(wire.Frame)
+	Close(wire.Close)
 }
 
 // Sending is what many subscribers share.
@@ -36,14 +36,14 @@ type Sending struct {
 type Traffic struct{ Received, Deliveries, Violations, Slow atomic.Int64 }
 
 // Send passes a frame to the socket. The caller counts deliveries, once for all recipients.
-func (s *Subscriber[T]) Send(f protocol.Frame) {
+func (s *Subscriber[T]) Send(f wire.Frame) {
 	s.Sending.Tracer.Note(s.Room, s.Session, trace.Out, f.Text())
 	s.Socket.Send(f)
 }
 
 // Queue puts v behind the diff that the session is waiting for. size counts against the backlog's
 // limit, and own, the bytes that no other session shares, against the budget. If Queue returns false,
-// the caller must close the session with [protocol.CloseSlowConsumer].
+// the caller must close the session with [wire.CloseSlowConsumer].
 func (s *Subscriber[T]) Queue(v T, size, own int) bool {
 	fits := s.Backlog.Keep(v, size, s.Sending.MaxWaitingBytes) && (own == 0 || s.Backlog.Charge(s.Sending.Budget, own))
 	if !fits {

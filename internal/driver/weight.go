@@ -1,8 +1,8 @@
 package driver
 
 import (
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // Footprint is the memory of some rooms, in bytes.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/output"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // maxAmplification is the amplification limit: the bytes that the room may store, or another client may receive, per
@@ -22,16 +22,16 @@ type amplificationMeter struct {
 	t      testing.TB
 	before int // heap bytes
 	s      *State
-	p      *protocol.Parser
+	p      *wire.Parser
 	bytes  int
 	join   int
 }
 
 func newAmplificationMeter(t testing.TB) *amplificationMeter {
-	x := &amplificationMeter{t: t, s: NewState(nil, Limits{MaxPresenceBytes: 64 << 20}), p: protocol.NewParser(protocol.Limits{})}
+	x := &amplificationMeter{t: t, s: NewState(nil, Limits{MaxPresenceBytes: 64 << 20}), p: wire.NewParser(wire.Limits{})}
 	for _, id := range []string{"a", "b", "watcher"} {
-		client := id + strings.Repeat("\x01", (2*protocol.MaxID-len(id))/6) // included in every broadcast
-		if protocol.IsLongID(client) || !protocol.IsLongID(client+"\x01") {
+		client := id + strings.Repeat("\x01", (2*wire.MaxID-len(id))/6) // included in every broadcast
+		if wire.IsLongID(client) || !wire.IsLongID(client+"\x01") {
 			t.Fatal("there are longer ids")
 		}
 		x.s.Apply(Event{Kind: Join, Session: id, Client: client, Grant: Grant{Permission: ReadWrite}})
@@ -57,7 +57,7 @@ func (x *amplificationMeter) message(session, text string) bool {
 	x.t.Helper()
 	x.bytes += len(text)
 	m, err := x.p.Parse([]byte(text))
-	if err != nil || m.Kind == protocol.Ignored || m.Kind == protocol.AuthRefresh {
+	if err != nil || m.Kind == wire.Ignored || m.Kind == wire.AuthRefresh {
 		return err == nil
 	}
 	stays := true

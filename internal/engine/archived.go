@@ -5,7 +5,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/resync"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // recover carries out an [request.AskRecover]: the archive has a state of the room with changes that the room has lost.
@@ -36,7 +36,7 @@ func (c *call) recoverErasure(lost *document.Document) {
 	if c.erase(lost.Snapshot(), closedUntil); closedUntil != 0 {
 		return
 	}
-	var entries protocol.ComponentPatches
+	var entries wire.ComponentPatches
 	for component := range lost.Components().Live() {
 		entries = append(entries, document.AsEntry(lost, component))
 	}
@@ -73,10 +73,10 @@ func (c *call) recoverChanges(lost *document.Document) {
 }
 
 // writeRecovered checks and commits one patch without deltas as w.
-func (c *call) writeRecovered(w *write, entries protocol.ComponentPatches) {
-	w.Message, w.Origin, w.room = new(protocol.Message), patch.Recovered, c.room
+func (c *call) writeRecovered(w *write, entries wire.ComponentPatches) {
+	w.Message, w.Origin, w.room = new(wire.Message), patch.Recovered, c.room
 	w.kind = policy.Recovered
-	w.Document.Patches = []protocol.ComponentPatches{entries}
+	w.Document.Patches = []wire.ComponentPatches{entries}
 	patch.Reencode(&w.Document)
 	c.doc.Journal.SetKind(document.ChangeResent)
 	w.check()

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // authorsRoom is a room that reports its changes.
@@ -25,7 +25,7 @@ func newAuthorsRoom(t *testing.T) *authorsRoom {
 }
 
 func (r *authorsRoom) edit(subject, client string, permission Permission) {
-	m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(`{"type":"patch","documentPatches":[{"k/N":{"_exists":true}}]}`))
+	m, err := wire.NewParser(wire.Limits{}).Parse([]byte(`{"type":"patch","documentPatches":[{"k/N":{"_exists":true}}]}`))
 	if err != nil {
 		r.t.Fatal(err)
 	}

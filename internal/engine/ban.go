@@ -5,21 +5,21 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Bars returns the reason why a client without a subject may not join, or nil if it may.
-func (s *State) Bars(client string, now int64) *protocol.Close { return Bars(s, client, "", now) }
+func (s *State) Bars(client string, now int64) *wire.Close { return Bars(s, client, "", now) }
 
 // Bars returns why a client may not join, or nil if it may. Its subject may be empty.
-func Bars(s *State, client, subject string, now int64) *protocol.Close {
+func Bars(s *State, client, subject string, now int64) *wire.Close {
 	return RecordBars(s.doc.Record(), client, subject, now)
 }
 
 // RecordBars is [Bars] for a room that has the given record.
-func RecordBars(r meta.Record, client, subject string, now int64) *protocol.Close {
+func RecordBars(r meta.Record, client, subject string, now int64) *wire.Close {
 	if r.Deleted != 0 && r.Deleted > now {
-		return &protocol.CloseRoomDeleted
+		return &wire.CloseRoomDeleted
 	}
 	for _, m := range r.Subjects {
 		if m.Ban && m.Subject == subject && m.Until > now {
@@ -40,24 +40,24 @@ func isClient(banned, client, subject string) bool {
 	return client == banned || subject != "" && subject == banned && strings.HasPrefix(client, banned+":")
 }
 
-func banClose(reason string) protocol.Close {
+func banClose(reason string) wire.Close {
 	if reason == "" {
 		reason = "banned from the room"
 	}
-	return protocol.PolicyViolation(reason)
+	return wire.PolicyViolation(reason)
 }
 
 // Barred returns the error for a client that may not join a room: [request.ErrDeleted] or [request.ErrBanned],
 // depending on how its session was closed. The error's CloseSocket method tells the socket handler
 // how to close the socket.
-func Barred(why protocol.Close) error { return &barred{why} }
+func Barred(why wire.Close) error { return &barred{why} }
 
-type barred struct{ why protocol.Close }
+type barred struct{ why wire.Close }
 
-func (b *barred) CloseSocket() protocol.Close { return b.why }
+func (b *barred) CloseSocket() wire.Close { return b.why }
 
 func (b *barred) Unwrap() error {
-	if b.why == protocol.CloseRoomDeleted {
+	if b.why == wire.CloseRoomDeleted {
 		return request.ErrDeleted
 	}
 	return request.ErrBanned

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 const dragged = `{"type":"patch","messageId":"3f0c3f52-7e0c-4c2f-9d8e-0c8a4b6f1d2e","documentPatches":[{"4f8b2c1a-93d7-4e7c-8a5d-2f6b1e9c0d3a/Block":{"position":[1204.5,-318.25],"size":[240,160],"rotateZ":0,"_version":"1"}}]}`
@@ -26,7 +26,7 @@ func roomOf(b *testing.B, s *document.Snapshot, sessions int) *State {
 
 // One patch, parsed and applied, in a room of 50.
 func BenchmarkApplyPatch(b *testing.B) {
-	state, p := roomOf(b, nil, 50), protocol.NewParser(protocol.Limits{})
+	state, p := roomOf(b, nil, 50), wire.NewParser(wire.Limits{})
 	create := strings.Replace(dragged, `"position"`, `"_exists":true,"position"`, 1)
 	state.Apply(Event{Kind: Received, Session: "0", Message: enginetest.Message(b, create)})
 	text := []byte(dragged)

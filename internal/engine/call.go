@@ -6,7 +6,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // call is a backend's request while the room carries it out.
@@ -78,7 +78,7 @@ func (c *call) dispatch() {
 	case kind == request.AskRestore && c.limits.has(withHistory):
 		c.guard(c.restore)
 	case kind == request.AskSay:
-		c.room.out.Broadcast("", protocol.Event(c.Text))
+		c.room.out.Broadcast("", wire.Event(c.Text))
 	case kind == request.AskDelete:
 		c.guard(func() { c.delete(c.now + c.For) })
 	case kind == request.AskRead:
@@ -126,16 +126,16 @@ func (c *call) write(w *write, patches []byte) bool {
 }
 
 // missingEntries returns [request.Answer.Missing] for a list that is about to be applied. An update creates a singleton.
-func missingEntries(d *document.Document, l *protocol.List) meta.Positions {
+func missingEntries(d *document.Document, l *wire.List) meta.Positions {
 	var missing []int
 	exists, n := map[string]bool{}, 0 // after the earlier patches of the list
 	for i, p := range patch.Entries(l) {
 		alive, seen := exists[string(p.Key)]
-		if p.Exists != protocol.Creates && !alive && (seen || d.Live(p.Key) == nil) && !patch.IsSingleton(p.Key) {
+		if p.Exists != wire.Creates && !alive && (seen || d.Live(p.Key) == nil) && !patch.IsSingleton(p.Key) {
 			missing = append(missing, n)
 		}
-		if n++; p.Exists != protocol.Updates && i < len(l.Patches)-1 {
-			exists[string(p.Key)] = p.Exists == protocol.Creates
+		if n++; p.Exists != wire.Updates && i < len(l.Patches)-1 {
+			exists[string(p.Key)] = p.Exists == wire.Creates
 		}
 	}
 	return meta.PositionsOf(missing)

@@ -5,8 +5,8 @@ import (
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/reword"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // check decides how much of a write is applied, and notes the corrections that the writer needs for the rest. Each
@@ -83,7 +83,7 @@ func (w *write) enforceRules() {
 		s.violations = append(s.violations, w.violations...)
 	}
 	if !input.Sanitize && !set.Report {
-		w.refusal = new(protocol.PolicyViolation(rules.ErrBroken.Error()))
+		w.refusal = new(wire.PolicyViolation(rules.ErrBroken.Error()))
 	}
 }
 
@@ -100,7 +100,7 @@ func (w *write) noteRefusal(r *policy.Refusal, leftOut bool) {
 	}
 	switch {
 	case r.Whole:
-		w.CorrectWhole(protocol.ComponentPatch{Key: r.Key})
+		w.CorrectWhole(wire.ComponentPatch{Key: r.Key})
 	case r.Key == nil && r.Forbidden != nil && w.room.limits.has(withOwnEditsApart):
 		w.voidDeletions = append(w.voidDeletions, document.Missing(string(r.Forbidden.Key)))
 	default:
@@ -109,6 +109,6 @@ func (w *write) noteRefusal(r *policy.Refusal, leftOut bool) {
 	if r.Forbidden != nil {
 		w.session.resync = w.session.resync.WithForbidden(r.Forbidden)
 	} else if r.Whole && w.From(patch.OwnEdit) && w.room.limits.has(withOwnEditsApart) { // an entity beyond the limit
-		w.session.resync = w.session.resync.WithForbidden(&protocol.ComponentPatch{Key: r.Key, Exists: protocol.Creates})
+		w.session.resync = w.session.resync.WithForbidden(&wire.ComponentPatch{Key: r.Key, Exists: wire.Creates})
 	}
 }

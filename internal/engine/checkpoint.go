@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/internal/engine/reword"
 	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // SessionState is a session as stored in a checkpoint.
@@ -112,7 +112,7 @@ func (x *session) checkpoint(presence []byte) SessionState {
 // document.
 func RestoreState(snapshot *document.Snapshot, sessions []SessionState, limits Limits) *State {
 	s := NewState(snapshot, limits)
-	parser := protocol.NewParser(s.defaults.Limits)
+	parser := wire.NewParser(s.defaults.Limits)
 	for _, stored := range sessions {
 		later := stored.Later
 		stored.Grant.Role = later.Role
@@ -141,15 +141,15 @@ func RestoreState(snapshot *document.Snapshot, sessions []SessionState, limits L
 
 // restore parses a client's merged presence the way it arrived, as a patch. A component without
 // _exists is treated as existing.
-func (p *presence) restore(c *client, parser *protocol.Parser, text []byte) {
+func (p *presence) restore(c *client, parser *wire.Parser, text []byte) {
 	p.open(c)
 	m, err := parser.Parse(append(pieces.Append([]byte(`{"type":"patch","ephemeralPatches":[`), text), "]}"...))
 	if err != nil {
 		return // unreachable: Checkpoint wrote the text
 	}
 	for _, entry := range patch.Entries(&m.Presence) {
-		if entry.Exists == protocol.Updates {
-			entry.Exists = protocol.Creates
+		if entry.Exists == wire.Updates {
+			entry.Exists = wire.Creates
 		}
 	}
 	p.apply(c, &m.Presence)

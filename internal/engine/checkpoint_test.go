@@ -9,13 +9,13 @@ import (
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/output"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A state restored from its checkpoint and snapshot behaves like the original.
 func TestRestoreState(t *testing.T) {
 	message := func(s *State, session, text string) []string {
-		m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(text))
+		m, err := wire.NewParser(wire.Limits{}).Parse([]byte(text))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -60,7 +60,7 @@ func describeEffects(effects []output.Effect) (list []string) {
 
 // A restored state has the same size as the original, so limits apply the same way.
 func TestRestoredSizes(t *testing.T) {
-	parser := protocol.NewParser(testLimits.Limits)
+	parser := wire.NewParser(testLimits.Limits)
 	for seed := range uint64(60) {
 		d := enginetest.Seeded(seed, 4000)
 		s := NewState(nil, testLimits)

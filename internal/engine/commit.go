@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // commit applies a checked write, and sends it to everyone but its writer. It reports whether the room has accepted
@@ -48,7 +48,7 @@ func (w *write) commitForClient() (applied bool) {
 	if w.ResendWhole != nil {
 		w.Document.Raw = s.doc.ResendWhole(w.Document.Raw, w.ResendWhole)
 	}
-	s.out.Broadcast(x.id, protocol.Broadcast(x.client.quoted, w.Document.RawOrNil(), w.Presence.RawOrNil(), s.doc.Timestamp()))
+	s.out.Broadcast(x.id, wire.Broadcast(x.client.quoted, w.Document.RawOrNil(), w.Presence.RawOrNil(), s.doc.Timestamp()))
 	return true
 }
 
@@ -58,14 +58,14 @@ func (w *write) commitForServer() (applied bool) {
 		if !s.limits.has(withLaterLinksKept) {
 			l.Patches = l.Patches[:1] // earlier editions lose the patch that breaks a cycle
 		}
-		l.Patches = append([]protocol.ComponentPatches{w.removals}, l.Patches...)
+		l.Patches = append([]wire.ComponentPatches{w.removals}, l.Patches...)
 		patch.Reencode(l)
 	}
 	if !w.applyWithinLimits() {
 		return false
 	}
 	l.Raw = s.doc.ResendWhole(l.Raw, w.ResendWhole)
-	s.out.Broadcast("", protocol.Broadcast(protocol.AppendQuoted(nil, cmp.Or(w.client, "server")), l.Raw, nil, s.doc.Timestamp()))
+	s.out.Broadcast("", wire.Broadcast(wire.AppendQuoted(nil, cmp.Or(w.client, "server")), l.Raw, nil, s.doc.Timestamp()))
 	return true
 }
 
@@ -131,28 +131,28 @@ func (w *write) applyOrRollBack(edit *document.Edit) bool {
 	return false
 }
 
-var closeTooMuchWork = protocol.PolicyViolation("the buffer deltas are too expensive for one message; split them into several")
+var closeTooMuchWork = wire.PolicyViolation("the buffer deltas are too expensive for one message; split them into several")
 
 // exceededLimit returns why a write that has just been applied is refused, or nil. Only a write that causes growth can
 // exceed a size, so a full document or presence can always be emptied. presence is nil if the write has no presence.
-func (w *write) exceededLimit(doc, presence *document.Savepoint, complete bool) *protocol.Close {
+func (w *write) exceededLimit(doc, presence *document.Savepoint, complete bool) *wire.Close {
 	s, l, size := w.room, w.room.limits, 0
 	grown := presence != nil && presence.Growth() > 0
 	if grown {
 		size = w.session.client.presence.Memory()
 	}
-	var why protocol.Close
+	var why wire.Close
 	switch {
 	case doc.TooMuchWork(), presence != nil && presence.TooMuchWork():
 		why = closeTooMuchWork
 	case !complete:
-		why = protocol.PolicyViolation(fmt.Sprintf("a buffer delta adds more than %d elements without writing to them (%d in presence)", value.MaxUnwritten, value.MaxUnwritten/2))
+		why = wire.PolicyViolation(fmt.Sprintf("a buffer delta adds more than %d elements without writing to them (%d in presence)", value.MaxUnwritten, value.MaxUnwritten/2))
 	case doc.Growth() > 0 && !l.fits(s.doc.Components(), s.doc.Memory(), w.restores):
-		why = protocol.PolicyViolation(fmt.Sprintf("document is full: it may have %d bytes", l.MaxDocumentBytes))
+		why = wire.PolicyViolation(fmt.Sprintf("document is full: it may have %d bytes", l.MaxDocumentBytes))
 	case grown && size > l.MaxPresenceBytes:
-		why = protocol.PolicyViolation(fmt.Sprintf("presence is full: it may have %d bytes", l.MaxPresenceBytes))
+		why = wire.PolicyViolation(fmt.Sprintf("presence is full: it may have %d bytes", l.MaxPresenceBytes))
 	case grown && s.presence.size > l.roomPresence() && size > l.roomPresence()/len(s.presence.clients):
-		why = protocol.Close{Code: protocol.CodeTryLater, Reason: "the room has too much presence"}
+		why = wire.Close{Code: wire.CodeTryLater, Reason: "the room has too much presence"}
 	default:
 		return nil
 	}

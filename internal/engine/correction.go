@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A correction is the room's state of components that a client has tried to change without success. The client has
@@ -25,7 +25,7 @@ const (
 
 // closeOverAllowance is sent before the ack, so the client retransmits its message and gets the
 // correction then.
-var closeOverAllowance = protocol.Close{Code: protocol.CodeTryLater, Reason: "too much of the document was requested"}
+var closeOverAllowance = wire.Close{Code: wire.CodeTryLater, Reason: "too much of the document was requested"}
 
 // closeIfOverAllowance closes the session if its write calls for corrections that it may no longer be sent.
 func (x *session) closeIfOverAllowance(w *write) (closed bool) {
@@ -49,18 +49,18 @@ func (x *session) correct(w *write) {
 	if len(w.Correct.Patches) > 0 || w.CorrectFields != nil {
 		x.correctNamed(w, &w.Correct, w.CorrectFields, max(len(w.Correct.Raw), w.size))
 	}
-	if w.Kind == protocol.Patch {
+	if w.Kind == wire.Patch {
 		x.resendWithoutTimestamp(w.voidDeletions)
 	}
 }
 
 // correctNamed corrects the components that l names, and single fields of other components. Sending those components
 // whole would reset another of their fields that the client is still editing.
-func (x *session) correctNamed(w *write, l *protocol.List, fields protocol.ComponentPatches, prompted int) {
+func (x *session) correctNamed(w *write, l *wire.List, fields wire.ComponentPatches, prompted int) {
 	parts := document.Named(x.room.doc, l, x.excessBytes <= maxExcessForWhole)
 	if fields != nil {
 		named := patch.Keys(l)
-		fields = slices.DeleteFunc(slices.Clone(fields), func(p protocol.ComponentPatch) bool { return named[string(p.Key)] })
+		fields = slices.DeleteFunc(slices.Clone(fields), func(p wire.ComponentPatch) bool { return named[string(p.Key)] })
 		parts = append(parts, document.NamedFields(x.room.doc, fields)...)
 	}
 	if patches := x.view.Amend(&w.Write, l, parts); patches != nil {
@@ -101,8 +101,8 @@ func (x *session) sendParts(parts document.Parts) {
 
 // sendLastCorrections follows the answer to a message. It sends the whole document if the write calls for that, the
 // withheld deletions that the message has released, and the presence of other clients that it has tried to change.
-func (x *session) sendLastCorrections(w *write, released protocol.ComponentPatches, foreign document.Parts) {
-	if w.CorrectAll && w.Kind == protocol.Patch { // a client would ignore the document after a reconnect
+func (x *session) sendLastCorrections(w *write, released wire.ComponentPatches, foreign document.Parts) {
+	if w.CorrectAll && w.Kind == wire.Patch { // a client would ignore the document after a reconnect
 		x.sendDocument()
 	}
 	if released != nil {

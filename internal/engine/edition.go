@@ -49,4 +49,4 @@ func InEdition(l Limits, n int) Limits {
 }
 
 // has reports whether events get a behavior.
-func (l *Limits) has(e edition) bool { return !l.FirstRules && (l.edition == 0 || l.edition >= e) }
+func (l *Limits) has(e edition) bool { return l.edition == 0 || l.edition >= e }

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // playScenario applies a random scenario of writers, a reader and a backend, with crashes, resyncs, deletions and
@@ -27,7 +27,7 @@ func playScenario(seed uint64, limits Limits, each func(*State, []output.Effect)
 		n := d.Roll(len(seen))
 		id := fmt.Sprint("p", n)
 		send := func(format string, args ...any) {
-			if m, err := protocol.NewParser(protocol.Limits{}).Parse(fmt.Appendf(nil, format, args...)); err == nil {
+			if m, err := wire.NewParser(wire.Limits{}).Parse(fmt.Appendf(nil, format, args...)); err == nil {
 				apply(Event{Kind: Received, Session: id, Message: m})
 			}
 		}

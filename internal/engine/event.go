@@ -5,7 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // EventKind is the type of an event.
@@ -32,7 +32,7 @@ type Event struct {
 	Session string
 	Client  string
 	Grant   Grant
-	Message *protocol.Message // valid only during Apply
+	Message *wire.Message // valid only during Apply
 	Request *request.Request
 	// Cause is why a session leaves. It is empty if the room itself or the client closed the
 	// session.

@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // randomEvent returns an event of any kind that may change a document, or false if it is malformed.
@@ -43,7 +43,7 @@ func randomEvent(d *enginetest.Dice, s *State, earlier []*document.Snapshot) (Ev
 	default:
 		text = fmt.Sprintf(`{"type":"patch","documentPatches":%s}`, patches)
 	}
-	m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(text))
+	m, err := wire.NewParser(wire.Limits{}).Parse([]byte(text))
 	return Event{Kind: Received, Session: page, Message: m}, err == nil
 }
 
@@ -51,7 +51,11 @@ func TestSnapshotPlusChangesIsTheNextSnapshot(t *testing.T) {
 	kinds := map[document.ChangeKind]int{}
 	for seed := range uint64(15) {
 		d, now := enginetest.Seeded(seed, 12_000), int64(1e14)
-		s := NewState(nil, Limits{FirstRules: seed%5 == 0, MaxDocumentBytes: enginetest.Pick(d, 0, 0, 8000)})
+		limits := Limits{MaxDocumentBytes: enginetest.Pick(d, 0, 0, 8000)}
+		if seed%5 == 0 {
+			limits.edition = 1
+		}
+		s := NewState(nil, limits)
 		s.KeepChanges()
 		earlier := []*document.Snapshot{s.doc.Snapshot()}
 		for !d.Over() {
@@ -233,7 +237,7 @@ func TestNoClientBringsErasedContentBack(t *testing.T) {
 
 func TestFirstRulesRefuseTheArchivesRequests(t *testing.T) {
 	s := newScenario(t, `{"a":{"_exists":true}}`)
-	s.limits.FirstRules = true
+	s.limits.edition = 1
 	for _, kind := range []request.Kind{request.AskErase, request.AskRecover, request.AskArchive} {
 		if a := s.apply(Event{Kind: Asked, Request: &request.Request{Kind: kind}}); !errors.Is(a.Err(), request.ErrUpgrading) || a.Guarded {
 			t.Errorf("%s: %+v", kind, a)

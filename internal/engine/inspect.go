@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 // Document returns the room's document. The caller must not modify or retain it.
@@ -19,14 +19,6 @@ func DocumentOf(s *State) *document.Document { return s.doc }
 
 // Version returns the room's current version.
 func (s *State) Version() document.Version { return document.VersionOf(s.doc) }
-
-// Mark is a [document.Version] that does not show its timestamp.
-type Mark struct{ version document.Version }
-
-// Mark returns the room's current mark.
-//
-// Deprecated: Use [State.Version].
-func (s *State) Mark() Mark { return Mark{s.Version()} }
 
 // Memory estimates the memory used by the document with its indexes, and by presence, in bytes.
 func (s *State) Memory() (document, presence int) {

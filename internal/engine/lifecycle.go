@@ -4,7 +4,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/resync"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // create initializes a room, from a snapshot if the request has one. If the room was previously deleted,
@@ -37,7 +37,7 @@ func (c *call) create() {
 			d.AddGap(c.now)
 		}
 		if c.room.roster.hidden > 0 && d.Timestamp() > 0 { // change streams are open
-			c.room.out.Broadcast("", protocol.Broadcast([]byte(`"server"`), document.WrapLive(d.Snapshot(), "[", "]"), nil, d.Timestamp()))
+			c.room.out.Broadcast("", wire.Broadcast([]byte(`"server"`), document.WrapLive(d.Snapshot(), "[", "]"), nil, d.Timestamp()))
 		}
 	default:
 		gaps := d.Gaps
@@ -67,7 +67,7 @@ func (c *call) delete(closedUntil int64) {
 		c.doc.SetRecord(r)
 	}
 	c.room.notifier.noteDeleted()
-	c.room.roster.kick(everyone, protocol.CloseRoomDeleted)
+	c.room.roster.kick(everyone, wire.CloseRoomDeleted)
 }
 
 // erase is like delete, but leaves no content. The keys of other are erased too.
@@ -79,7 +79,7 @@ func (c *call) erase(other *document.Snapshot, closedUntil int64) {
 	for _, x := range c.room.roster.sessions { // their patches may be on the way
 		x.grant.Permission, x.own.Permission = ReadOnly, ReadOnly
 	}
-	c.room.roster.kick(everyone, protocol.CloseRoomDeleted)
+	c.room.roster.kick(everyone, wire.CloseRoomDeleted)
 }
 
 func everyone(*session) bool { return true }

@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Limits bounds what one room may hold. The zero value means the defaults.
 type Limits struct {
-	protocol.Limits
+	wire.Limits
 	// MaxDocumentBytes is the approximate limit on a document's memory use. A patch that exceeds it
 	// closes its sender with 1008. Default 256 MiB.
 	MaxDocumentBytes int
@@ -24,10 +24,6 @@ type Limits struct {
 	// receives every tombstone. Set it only if no client starts with components of its own
 	// (initialState): such a client keeps showing the components whose deletion it is not sent.
 	TombstoneTTL time.Duration
-	// FirstRules applies events as releases 0.1 and 0.2 did.
-	//
-	// Deprecated: Leave it unset. A cluster that is being upgraded chooses by itself.
-	FirstRules bool
 
 	edition edition       // 0 means the newest
 	rules   *rules.Logged // nil if there are none

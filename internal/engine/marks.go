@@ -6,8 +6,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A mark tells a client that an entity is its user's, so that the client can prove that after the room has lost the entity.
@@ -62,13 +62,13 @@ func (x *session) getsMissedMarks() bool {
 // sendMarks sends the marks for some entities. The message has a client id, because programs treat a patch without a
 // client id as a correction.
 func (x *session) sendMarks(entities []string) {
-	var marks protocol.ComponentPatches
+	var marks wire.ComponentPatches
 	suffix := patch.MarkSuffix(x.subject)
 	for _, entity := range entities {
 		marks = append(marks, patch.Deletion(entity+suffix))
 	}
 	if marks != nil {
-		x.send(protocol.Broadcast([]byte(`"server"`), patch.Encode(patch.NonEmpty(marks)), nil, x.room.doc.Timestamp()))
+		x.send(wire.Broadcast([]byte(`"server"`), patch.Encode(patch.NonEmpty(marks)), nil, x.room.doc.Timestamp()))
 	}
 }
 

@@ -5,21 +5,21 @@ import (
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/resync"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // receive handles a client's patch or reconnect.
-func (x *session) receive(m *protocol.Message) {
+func (x *session) receive(m *wire.Message) {
 	switch {
-	case m.Kind == protocol.Reconnect && m.ProtocolVersion != protocol.Version:
-		x.send(protocol.VersionMismatch())
+	case m.Kind == wire.Reconnect && m.ProtocolVersion != wire.Version:
+		x.send(wire.VersionMismatch())
 		return
-	case m.Kind != protocol.Reconnect && m.Kind != protocol.Patch:
+	case m.Kind != wire.Reconnect && m.Kind != wire.Patch:
 		return
 	}
 	x.awaitsFirstMessage = false
 	x.room.out.Budget.Open(m)
-	if m.Kind == protocol.Reconnect && m.Module && x.room.limits.has(withModule) {
+	if m.Kind == wire.Reconnect && m.Module && x.room.limits.has(withModule) {
 		x.becomeModule()
 		x.sendSessionInfo()
 	}
@@ -27,7 +27,7 @@ func (x *session) receive(m *protocol.Message) {
 	w.init(x, m)
 	foreign, released := x.room.presence.foreign(x.client, &m.Presence), x.view.Receive(&w.Write)
 	switch {
-	case m.Kind == protocol.Reconnect:
+	case m.Kind == wire.Reconnect:
 		x.receiveReconnect(w)
 	case x.resync != nil && !w.ReadOnly && patch.AnswersResync(m) && patches == 1 && x.room.limits.has(withResyncMerge):
 		x.receiveAnswer(w)
@@ -55,7 +55,7 @@ func (x *session) receivePatch(w *write) {
 	if x.closeIfOverAllowance(w) {
 		return
 	}
-	ack := protocol.Ack(w.ID, x.room.doc.Timestamp())
+	ack := wire.Ack(w.ID, x.room.doc.Timestamp())
 	if !w.IsEdit() {
 		ack = ack.AsSoft()
 	}
@@ -105,9 +105,9 @@ func (x *session) receiveReconnect(w *write) {
 	// A client removes a component only when it is sent that key. So a reader is asked to resync too: its answer
 	// changes nothing, and is corrected. A backend does not answer, but needs to know.
 	if lost {
-		x.send(protocol.Resync(int64(agreed)))
+		x.send(wire.Resync(int64(agreed)))
 	} else if ahead {
-		x.send(protocol.Resync(before))
+		x.send(wire.Resync(before))
 	}
 	if !x.closeIfOverAllowance(w) {
 		x.answerReconnect(w, agreed)
@@ -127,7 +127,7 @@ func (x *session) answerReconnect(w *write, agreed float64) {
 		x.correct(w)
 	}
 	x.sendParts(x.view.CaughtUp(&w.Write, agreed))
-	x.send(protocol.Synced(s.doc.Timestamp()))
+	x.send(wire.Synced(s.doc.Timestamp()))
 	x.sendMissedMarks(w.Since)
 }
 

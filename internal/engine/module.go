@@ -10,8 +10,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // The browser module keeps the room's state apart from its own pending edits. So its session needs no view and no
@@ -44,7 +44,7 @@ func (x *session) sendSessionInfo() {
 		ReceiptsFrom int64  `json:"receiptsFrom,omitempty"`
 		Timed        bool   `json:"timed,omitempty"`
 	}{"session", writes, role, x.subject, record.Erased, meta.ReceiptsFrom(record.Receipts), x.measure != nil})
-	x.send(protocol.Seal(append(protocol.Begin(len(text)), text...)))
+	x.send(wire.Seal(append(wire.Begin(len(text)), text...)))
 }
 
 // receiptFor returns the receipt for a message whose id is TAB.NUMBER, and whether the room has applied that edit.
@@ -57,7 +57,7 @@ func (x *session) receiptFor(id []byte) (receipt meta.Receipt, repeated bool) {
 	}
 	receipts := x.room.doc.Record().Receipts
 	// The key of release 0.5 can be forged. It is still looked up, for an edit whose ack was lost in the upgrade.
-	receipt = meta.Receipt{Tab: int64(patch.Hash(protocol.AppendQuoted(nil, x.subject), tab) % (1 << 53)), Number: int64(number)}
+	receipt = meta.Receipt{Tab: int64(patch.Hash(wire.AppendQuoted(nil, x.subject), tab) % (1 << 53)), Number: int64(number)}
 	repeated = meta.Covers(receipts, receipt)
 	if x.room.limits.has(withOwnReceipts) {
 		receipt.Tab = meta.TabKey(x.subject, tab)
@@ -77,7 +77,7 @@ func (x *session) receiveFromModule(w *write) {
 	rewritten := len(w.Correct.Patches) > 0 || w.Refused != nil // by the client's node
 	switch {
 	case repeated, patch.AnswersResync(w.Message):
-		w.Document, w.Correct = protocol.List{}, protocol.List{}
+		w.Document, w.Correct = wire.List{}, wire.List{}
 	case w.ReadOnly:
 		refused = refuseAll("readonly", "", &w.Document, &w.Correct)
 	case json.Unmarshal(w.Refused, &refused) != nil:
@@ -104,18 +104,18 @@ func (x *session) receiveFromModule(w *write) {
 			s.doc.AddReceipt(receipt)
 		}
 	}
-	x.send(extendAck(protocol.Ack(w.ID, s.doc.Timestamp()), applied, rules.EncodeRefusals(refused)))
+	x.send(extendAck(wire.Ack(w.ID, s.doc.Timestamp()), applied, rules.EncodeRefusals(refused)))
 }
 
 // survivesRefusal reports whether the session of a write that is over a limit stays open. The module can take back an
 // edit, but not its presence.
 func (w *write) survivesRefusal() bool {
-	return w.session.isModule() && w.Kind != protocol.Reconnect && len(w.Document.Patches) > 0 &&
+	return w.session.isModule() && w.Kind != wire.Reconnect && len(w.Document.Patches) > 0 &&
 		(len(w.Presence.Patches) == 0 || strings.HasPrefix(w.refusal.Reason, "document is full"))
 }
 
 // refuseAll returns a refusal for each key in the lists.
-func refuseAll(rule, problem string, lists ...*protocol.List) (refused []rules.Violation) {
+func refuseAll(rule, problem string, lists ...*wire.List) (refused []rules.Violation) {
 	for _, l := range lists {
 		for _, p := range patch.Entries(l) {
 			if len(refused) == rules.MaxRefusals {
@@ -131,16 +131,16 @@ func refuseAll(rule, problem string, lists ...*protocol.List) (refused []rules.V
 }
 
 // extendAck adds the members that are not nil.
-func extendAck(ack protocol.Frame, applied, refused []byte) protocol.Frame {
+func extendAck(ack wire.Frame, applied, refused []byte) wire.Frame {
 	if applied == nil && refused == nil {
 		return ack
 	}
-	b := append(protocol.Begin(ack.Len()+len(applied)+len(refused)+32), bytes.TrimSuffix(ack.Text(), []byte("}"))...)
+	b := append(wire.Begin(ack.Len()+len(applied)+len(refused)+32), bytes.TrimSuffix(ack.Text(), []byte("}"))...)
 	if applied != nil {
 		b = append(append(b, `,"applied":`...), applied...)
 	}
 	if refused != nil {
 		b = append(append(b, `,"refused":`...), refused...)
 	}
-	return protocol.Seal(append(b, '}'))
+	return wire.Seal(append(b, '}'))
 }

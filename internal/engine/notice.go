@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Notice is a room event of interest to a backend. A [State] produces notices once [State.Notify]
@@ -64,15 +64,15 @@ const (
 )
 
 // CauseOf returns the cause for a session whose socket the server closes with c.
-func CauseOf(c protocol.Close) Cause {
+func CauseOf(c wire.Close) Cause {
 	switch c.Code {
-	case protocol.CodeRestart:
+	case wire.CodeRestart:
 		return CauseDrained
-	case protocol.CodeGoingAway:
+	case wire.CodeGoingAway:
 		return CauseTimeout
-	case protocol.CodeTryLater, protocol.CodeTooBig:
+	case wire.CodeTryLater, wire.CodeTooBig:
 		return CauseLimit
-	case protocol.CodePolicy, protocol.CodeProtocolError, protocol.CodeUnsupportedData, protocol.CodeInvalidText:
+	case wire.CodePolicy, wire.CodeProtocolError, wire.CodeUnsupportedData, wire.CodeInvalidText:
 		return CauseRefused
 	}
 	return CauseClosed

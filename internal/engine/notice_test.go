@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // noticed applies an event as a real caller would, removes the sessions that the room closes, and
@@ -67,7 +67,7 @@ func TestRoomEmitsNotices(t *testing.T) {
 		return Event{Kind: Join, Session: id, Client: "c" + id, Grant: Grant{Permission: ReadWrite}, Now: now}
 	}
 	edit := func(id, text string) Event {
-		m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(`{"type":"patch","documentPatches":[` + text + `]}`))
+		m, err := wire.NewParser(wire.Limits{}).Parse([]byte(`{"type":"patch","documentPatches":[` + text + `]}`))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -128,7 +128,7 @@ func TestNoticesStartFromCurrentState(t *testing.T) {
 func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 	total := map[NoticeKind]int{}
 	for seed := range uint64(40) {
-		d, parser := enginetest.Seeded(seed, 6000), protocol.NewParser(testLimits.Limits)
+		d, parser := enginetest.Seeded(seed, 6000), wire.NewParser(testLimits.Limits)
 		s := NewState(nil, testLimits)
 		s.Notify(meta.NoticeMark{})
 		var again *State

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // observers is a list of hidden read-only sessions: programs that follow a room. An observer receives membership
@@ -32,7 +32,7 @@ func (to observers) sendJoined(out *output.Outbox, others ...*session) {
 	if len(to) == 0 || len(others) == 0 {
 		return
 	}
-	b := append(protocol.Begin(256), `{"type":"sessions","joined":[`...)
+	b := append(wire.Begin(256), `{"type":"sessions","joined":[`...)
 	for i, x := range others {
 		b = append(append(patch.Comma(b, i == 0), `{"clientId":`...), x.client.quoted...)
 		b = append(b, `,"metadata":`...)
@@ -43,7 +43,7 @@ func (to observers) sendJoined(out *output.Outbox, others ...*session) {
 		}
 		b = append(b, '}')
 	}
-	frame := protocol.Seal(append(b, "]}"...))
+	frame := wire.Seal(append(b, "]}"...))
 	for _, x := range to {
 		out.Send(x.id, frame)
 	}
@@ -54,9 +54,9 @@ func (to observers) sendAuthor(out *output.Outbox, a meta.Author, timestamp int6
 	if a.Subject == "" && a.User == "" {
 		return
 	}
-	b := protocol.AppendQuoted(append(protocol.Begin(128), `{"type":"author","subject":`...), a.Subject)
-	b = protocol.AppendQuoted(append(b, `,"onBehalfOf":`...), a.User)
-	frame := protocol.Seal(append(strconv.AppendInt(append(b, `,"timestamp":`...), timestamp, 10), '}'))
+	b := wire.AppendQuoted(append(wire.Begin(128), `{"type":"author","subject":`...), a.Subject)
+	b = wire.AppendQuoted(append(b, `,"onBehalfOf":`...), a.User)
+	frame := wire.Seal(append(strconv.AppendInt(append(b, `,"timestamp":`...), timestamp, 10), '}'))
 	var first output.Outbox
 	for _, x := range to {
 		first.Send(x.id, frame)
@@ -69,8 +69,8 @@ func (to observers) sendLeft(out *output.Outbox, c *client) {
 	if len(to) == 0 {
 		return
 	}
-	b := append(protocol.Begin(len(c.quoted)+32), `{"type":"sessions","left":`...)
-	frame := protocol.Seal(append(append(b, c.quoted...), '}'))
+	b := append(wire.Begin(len(c.quoted)+32), `{"type":"sessions","left":`...)
+	frame := wire.Seal(append(append(b, c.quoted...), '}'))
 	for _, x := range to {
 		out.Send(x.id, frame)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // presence is the cursors, selections and other ephemeral state of a room's clients.
@@ -85,7 +85,7 @@ func (p *presence) open(c *client) {
 }
 
 // apply applies patches to a client's open presence. It returns false if a delta is rejected.
-func (p *presence) apply(c *client, l *protocol.List) bool {
+func (p *presence) apply(c *client, l *wire.List) bool {
 	before := c.presence.Memory()
 	ok := c.presence.Apply(l, 0)
 	p.size += c.presence.Memory() - before
@@ -98,7 +98,7 @@ func (p *presence) guaranteed(c *client, l *Limits) int {
 }
 
 // noteOwners records which client and session have announced the keys in a list that has been applied.
-func (p *presence) noteOwners(x *session, l *protocol.List) {
+func (p *presence) noteOwners(x *session, l *wire.List) {
 	p.all = nil
 	for _, entry := range patch.Entries(l) {
 		switch c := x.client.presence.Lookup(entry.Key); {
@@ -122,7 +122,7 @@ func (p *presence) noteOwners(x *session, l *protocol.List) {
 }
 
 // remove removes the presence of a session that has left its client. It returns the deletions to broadcast.
-func (p *presence) remove(x *session) (gone protocol.ComponentPatches) {
+func (p *presence) remove(x *session) (gone wire.ComponentPatches) {
 	c := x.client
 	if c.presence == nil {
 		return nil
@@ -147,7 +147,7 @@ func (p *presence) remove(x *session) (gone protocol.ComponentPatches) {
 
 // withdraw takes keys from a session, and deletes the keys that no other session of its client has announced. It
 // returns the deletions to broadcast.
-func (p *presence) withdraw(x *session, keys []string) (gone protocol.ComponentPatches) {
+func (p *presence) withdraw(x *session, keys []string) (gone wire.ComponentPatches) {
 	for _, key := range keys {
 		delete(x.presenceKeys, key)
 		if !slices.ContainsFunc(x.client.sessions, func(other *session) bool { return other.presenceKeys[key] }) {
@@ -163,17 +163,17 @@ func (p *presence) withdraw(x *session, keys []string) (gone protocol.ComponentP
 }
 
 // broadcastGone sends the deletions of a session's presence, if there are any. Unlike other presence, they must not be
-// delayed or dropped, so the frame is not built by protocol.Broadcast.
-func (s *State) broadcastGone(x *session, gone protocol.ComponentPatches, except string) {
+// delayed or dropped, so the frame is not built by wire.Broadcast.
+func (s *State) broadcastGone(x *session, gone wire.ComponentPatches, except string) {
 	if gone != nil {
 		text := patch.Encode(patch.ListOf(gone).Patches)
-		b := append(protocol.BeginPatch(x.client.quoted, len(text)), `,"ephemeralPatches":`...)
-		s.out.Broadcast(except, protocol.Seal(append(append(b, text...), '}')))
+		b := append(wire.BeginPatch(x.client.quoted, len(text)), `,"ephemeralPatches":`...)
+		s.out.Broadcast(except, wire.Seal(append(append(b, text...), '}')))
 	}
 }
 
 // foreign returns the other clients' components that l tries to change, without duplicates.
-func (p *presence) foreign(c *client, l *protocol.List) (list document.Parts) {
+func (p *presence) foreign(c *client, l *wire.List) (list document.Parts) {
 	var seen map[*document.Component]bool
 	for _, entry := range patch.Entries(l) {
 		owner := p.owners[string(entry.Key)]
@@ -192,12 +192,12 @@ func (p *presence) foreign(c *client, l *protocol.List) (list document.Parts) {
 }
 
 // dropForeign removes the changes to other clients' keys from l.
-func (p *presence) dropForeign(c *client, l *protocol.List) {
-	foreign := func(entry protocol.ComponentPatch) bool {
+func (p *presence) dropForeign(c *client, l *wire.List) {
+	foreign := func(entry wire.ComponentPatch) bool {
 		owner := p.owners[string(entry.Key)]
 		return owner != nil && owner != c
 	}
-	if slices.ContainsFunc(l.Patches, func(entries protocol.ComponentPatches) bool { return slices.ContainsFunc(entries, foreign) }) {
+	if slices.ContainsFunc(l.Patches, func(entries wire.ComponentPatches) bool { return slices.ContainsFunc(entries, foreign) }) {
 		patch.Omit(l, foreign)
 	}
 }

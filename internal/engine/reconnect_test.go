@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 func TestStaleDeltaIsDroppedAfterAReconnect(t *testing.T) {
@@ -14,7 +14,7 @@ func TestStaleDeltaIsDroppedAfterAReconnect(t *testing.T) {
 		t.Helper()
 		s = RestoreState(s.doc.Snapshot(), s.Checkpoint(), Limits{}) // another owner may get the next message
 		s.Apply(Event{Kind: Join, Session: session, Client: "c", Grant: Grant{Permission: ReadWrite}})
-		m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(message))
+		m, err := wire.NewParser(wire.Limits{}).Parse([]byte(message))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/resync"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A room that has lost changes gets them back from its clients. Package resync decides which values of a client's
@@ -44,7 +44,7 @@ func (x *session) receiveAnswer(w *write) {
 		return
 	}
 
-	x.send(protocol.Ack(w.ID, s.doc.Timestamp()))
+	x.send(wire.Ack(w.ID, s.doc.Timestamp()))
 	x.sendClearedLinks(r.lost)
 	x.view.TookLost(r.merge.Lost)
 	x.sendCorrection(x.view.AmendResync(r.merge.Edits, r.merge.Corrections()))
@@ -114,8 +114,8 @@ func (w *write) claims() (missing, resent document.Authors) {
 }
 
 // merged returns a write for a part of the answer w. The entities that it creates have no author, unless they are marked.
-func (w *write) merged(entries protocol.ComponentPatches) *write {
-	m := &protocol.Message{Document: *patch.ListOf(slices.Clone(entries))} // checks remove entries in place
+func (w *write) merged(entries wire.ComponentPatches) *write {
+	m := &wire.Message{Document: *patch.ListOf(slices.Clone(entries))} // checks remove entries in place
 	patch.Reencode(&m.Document)
 	return &write{Write: patch.Write{Message: m, Origin: patch.Merged}, room: w.room, session: w.session, role: w.role}
 }
@@ -153,7 +153,7 @@ func (r *recovery) reclaim() {
 	if len(r.reclaimed) > 0 {
 		change := r.answer.merged(nil)
 		change.authors = r.reclaimed
-		change.Document = protocol.List{Patches: []protocol.ComponentPatches{nil}, Raw: []byte("[{}]")}
+		change.Document = wire.List{Patches: []wire.ComponentPatches{nil}, Raw: []byte("[{}]")}
 		change.commit()
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 func markOf(entity, subject string) string {

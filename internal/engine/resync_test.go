@@ -104,7 +104,7 @@ func TestImportedRoomIsFilledAndSkipsAhead(t *testing.T) {
 
 func TestFirstRulesTreatAnAnswerAsAnEdit(t *testing.T) {
 	s := crashed(t, `{"a":{"_exists":true,"x":0}}`)
-	s.limits.FirstRules = true
+	s.limits.edition = 1
 	s.write(`{"a":{"x":2}}`)
 	s.reconnect("ada", 3, ``)
 	s.answers("ada", `{"a":{"x":1}}`)

@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 // roleScenario is a random scenario under roles. It has few keys and values, so that edits, answers and marks collide.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // roster is the sessions of a room.
@@ -42,7 +42,7 @@ func (r *roster) sortedIf(matches func(*session) bool) (list []*session) {
 }
 
 // kick closes the sessions that match.
-func (r *roster) kick(matches func(*session) bool, why protocol.Close) {
+func (r *roster) kick(matches func(*session) bool, why wire.Close) {
 	for _, x := range r.sortedIf(matches) {
 		x.cause = CauseKicked
 		x.close(why)
@@ -51,7 +51,7 @@ func (r *roster) kick(matches func(*session) bool, why protocol.Close) {
 
 func (s *State) join(e *Event) {
 	if len(s.roster.sessions) >= s.limits.MaxSessions {
-		s.out.Close(e.Session, protocol.CloseRoomFull)
+		s.out.Close(e.Session, wire.CloseRoomFull)
 		return
 	}
 	subject := AuthorOf(e.Grant)
@@ -77,7 +77,7 @@ func (s *State) addSession(id, clientID string, grant Grant) *session {
 	r := &s.roster
 	c := r.clients[clientID]
 	if c == nil {
-		c = &client{id: clientID, quoted: protocol.AppendQuoted(nil, clientID)}
+		c = &client{id: clientID, quoted: wire.AppendQuoted(nil, clientID)}
 		r.clients[clientID] = c
 	}
 	own := rights{grant.Permission, grant.Role}
@@ -129,6 +129,6 @@ func (s *State) regrant(x *session, g *Grant) {
 // hidden.
 func (s *State) broadcastCount(x *session) {
 	if !IsHidden(x.id) {
-		s.out.Broadcast("", protocol.ClientCount(s.roster.visible()))
+		s.out.Broadcast("", wire.ClientCount(s.roster.visible()))
 	}
 }

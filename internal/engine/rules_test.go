@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 var blockTree = []rules.Tree{{Field: rules.Field{Component: "b", Name: "parent"}, Position: "at"}}

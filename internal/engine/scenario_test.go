@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // scenario drives a State one step at a time. After every step the state goes through a checkpoint, if handsOver is
@@ -82,7 +82,7 @@ func (s *scenario) crash() {
 
 func (s *scenario) send(page, format string, args ...any) {
 	s.Helper()
-	m, err := protocol.NewParser(protocol.Limits{}).Parse(fmt.Appendf(nil, format, args...))
+	m, err := wire.NewParser(wire.Limits{}).Parse(fmt.Appendf(nil, format, args...))
 	if err != nil {
 		s.Fatal(err)
 	}

@@ -7,8 +7,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A selection is presence on an entity of the document. The editor marks a selected shape with such presence, and then
@@ -72,7 +72,7 @@ func (x *session) selector() (sel policy.Selector, limited bool) {
 
 // dropForbiddenSelections removes the selections that a writer may not have from its presence patches. They count as no
 // violation, because the editor lets everybody select every shape.
-func (x *session) dropForbiddenSelections(l *protocol.List) {
+func (x *session) dropForbiddenSelections(l *wire.List) {
 	sel, limited := x.selector()
 	if !limited {
 		return
@@ -108,7 +108,7 @@ func (s *State) reviewSelections() {
 	}
 	slices.SortFunc(affected, func(a, b *session) int { return strings.Compare(a.id, b.id) }) // the same order in every replay
 	for _, x := range affected {
-		x.view.KeepSelection(new(protocol.List))
+		x.view.KeepSelection(new(wire.List))
 		s.broadcastGone(x, s.presence.withdraw(x, lost[x]), x.id)
 	}
 }
@@ -125,11 +125,11 @@ func (x *session) forbiddenSelections() (keys []string) {
 }
 
 // applyReaderDeselections carries out a reader's deletions of the presence that it announced while it could write.
-func (x *session) applyReaderDeselections(l *protocol.List) {
+func (x *session) applyReaderDeselections(l *wire.List) {
 	s := x.room
 	var keys []string
 	for _, p := range patch.Entries(l) {
-		if p.Exists == protocol.Deletes && s.presence.owners[string(p.Key)] == x.client && s.limits.has(withCheckedSelections) {
+		if p.Exists == wire.Deletes && s.presence.owners[string(p.Key)] == x.client && s.limits.has(withCheckedSelections) {
 			keys = append(keys, string(p.Key))
 		}
 	}

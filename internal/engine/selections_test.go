@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 func (s *scenario) selects(name, entity string, held bool) {

@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/internal/engine/reword"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // session is one socket in a room.
@@ -65,10 +65,10 @@ func (x *session) viewOrNil() *clientview.View {
 	return x.view
 }
 
-func (x *session) send(f protocol.Frame) { x.room.out.Send(x.id, f) }
+func (x *session) send(f wire.Frame) { x.room.out.Send(x.id, f) }
 
 // close has the session's socket closed. The session stays in the room until its Leave event.
-func (x *session) close(why protocol.Close) {
+func (x *session) close(why wire.Close) {
 	x.cause = cmp.Or(x.cause, CauseLimit)
 	x.room.out.Close(x.id, why)
 }

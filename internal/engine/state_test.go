@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/output"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // replayableEvent is an event that can be applied more than once: its message is reparsed each time.
@@ -20,16 +20,16 @@ type replayableEvent struct {
 	text string
 }
 
-var testLimits = Limits{Limits: protocol.Limits{MaxBufferLength: 400}}
+var testLimits = Limits{Limits: wire.Limits{MaxBufferLength: 400}}
 
 // event returns h's event with its parsed message. It returns false for messages that never reach a
 // State.
-func (h replayableEvent) event(p *protocol.Parser) (Event, bool) {
+func (h replayableEvent) event(p *wire.Parser) (Event, bool) {
 	if h.Kind != Received {
 		return h.Event, true
 	}
 	m, err := p.Parse([]byte(h.text))
-	if err != nil || m.Kind == protocol.Ignored || m.Kind == protocol.AuthRefresh {
+	if err != nil || m.Kind == wire.Ignored || m.Kind == wire.AuthRefresh {
 		return Event{}, false
 	}
 	e := h.Event
@@ -98,7 +98,7 @@ func effectsOf(effects []output.Effect) (list []string) {
 // States. The model drops out at the first text it cannot handle, unless plainOnly skips such
 // texts. play returns how many events the model saw.
 func play(t testing.TB, d *enginetest.Dice, begin *document.Snapshot, plainOnly bool) (compared int) {
-	parser := protocol.NewParser(testLimits.Limits)
+	parser := wire.NewParser(testLimits.Limits)
 	state, m := NewState(begin, testLimits), newModel()
 	if begin != nil {
 		m.timestamp = begin.Timestamp()

@@ -18,9 +18,9 @@ import (
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/engine/undo"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 var (
@@ -140,7 +140,7 @@ func (p *player) command(name, args string) {
 		p.apply(Event{Kind: kind, Session: session, Client: given.Client, Grant: given.Grant})
 	case "send":
 		decodeStrictly(rest, new(json.RawMessage))
-		p.apply(Event{Kind: Received, Session: session, Message: must(protocol.NewParser(patch.NoLimits).Parse([]byte(rest)))})
+		p.apply(Event{Kind: Received, Session: session, Message: must(wire.NewParser(patch.NoLimits).Parse([]byte(rest)))})
 	case "edit", "presence", "answer":
 		p.messages++
 		format := map[string]string{"edit": `%d","document`, "presence": `%d","ephemeral`, "answer": `resync-%d","document`}[name]

@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A browser closes a socket that delivers other bytes than UTF-8, and its client then reconnects
@@ -20,7 +20,7 @@ func TestTextThatIsNotUTF8EntersNoRoom(t *testing.T) {
 	if err := new(document.PageParser).Parse([]byte(`{"state":` + state + `}`)); !errors.Is(err, document.ErrBadSnapshot) {
 		t.Errorf("page: %v", err)
 	}
-	if _, err := request.NewWrite(request.Write{Patches: []byte("[" + state + "]")}, protocol.Limits{}); !errors.Is(err, patch.ErrMalformed) {
+	if _, err := request.NewWrite(request.Write{Patches: []byte("[" + state + "]")}, wire.Limits{}); !errors.Is(err, patch.ErrMalformed) {
 		t.Errorf("write: %v", err)
 	}
 	if _, err := request.NewSay([]byte(state)); !errors.Is(err, patch.ErrMalformed) {

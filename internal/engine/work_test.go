@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // The second delta is costly only if a string is stored, so the engine finds out partway through.
@@ -20,8 +20,8 @@ func TestTooMuchWorkIsRolledBack(t *testing.T) {
 		s := NewState(nil, Limits{MaxDocumentBytes: 1 << 30})
 		s.Apply(Event{Kind: Join, Session: "s", Client: "c", Grant: Grant{Permission: ReadWrite}})
 		// The runs are added to the first field after parsing, which would take seconds.
-		send := func(patches string, runs int) *protocol.Close {
-			m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(patchMessage(list, patches)))
+		send := func(patches string, runs int) *wire.Close {
+			m, err := wire.NewParser(wire.Limits{}).Parse([]byte(patchMessage(list, patches)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -30,7 +30,7 @@ func TestTooMuchWorkIsRolledBack(t *testing.T) {
 				l = &m.Presence
 			}
 			if delta := l.Patches[0][0].Fields[0].Delta; delta != nil {
-				delta.Runs = make([]protocol.Run, runs)
+				delta.Runs = make([]wire.Run, runs)
 			}
 			l.Raw = append(bytes.Repeat([]byte(" "), runs*len("[0,[]],")), l.Raw...)
 			return s.Apply(Event{Kind: Received, Session: "s", Message: m})[0].Close

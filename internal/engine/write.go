@@ -4,8 +4,8 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // write is an attempt to change a room. Its owner calls [write.check] and then [write.commit].
@@ -21,25 +21,25 @@ type write struct {
 	marked  map[string]bool // the entities that the client calls its own; see marks.go
 
 	// These are for the server's write.
-	client   string                    // the client id that the broadcast shows
-	restores bool                      // it puts back earlier work, so violations are removed and do not fail it
-	repairs  bool                      // it repairs the room, and may delete a singleton to remove a field
-	removals protocol.ComponentPatches // unchecked deletions to apply first, so that recovered components lose fields
+	client   string                // the client id that the broadcast shows
+	restores bool                  // it puts back earlier work, so violations are removed and do not fail it
+	repairs  bool                  // it repairs the room, and may delete a singleton to remove a field
+	removals wire.ComponentPatches // unchecked deletions to apply first, so that recovered components lose fields
 
 	author  string           // of the entities that it creates, or empty
 	authors document.Authors // authors from an earlier state, which replace the room's authors
 
 	// These are results.
-	refusal        *protocol.Close // unless it is nil, nothing is applied, and the session is closed or the request fails
+	refusal        *wire.Close // unless it is nil, nothing is applied, and the session is closed or the request fails
 	violations     []rules.Violation
 	voidDeletions  document.Parts // the refused deletions of components that the room lacks
 	excessEntities int            // the number of new entities that were left out
-	clearedLinks   protocol.ComponentPatches
+	clearedLinks   wire.ComponentPatches
 }
 
 // init makes w the write of a client's message, and looks up the session's role. Under roles, a writer without a
 // role only reads.
-func (w *write) init(x *session, m *protocol.Message) {
+func (w *write) init(x *session, m *wire.Message) {
 	s := x.room
 	*w = write{}
 	w.Message, w.ReadOnly, w.room, w.session, w.size, w.author = m, !x.MayWrite(), s, x, len(m.Document.Raw), x.subject

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/room"
 )
 
 // Refusal is the error response that a page gets.
@@ -23,21 +24,21 @@ var refusals = []struct {
 	Refusal
 }{
 	{filestore.ErrBadID, Refusal{"bad_request", http.StatusBadRequest, 0, ""}},
-	{room.ErrBanned, Refusal{"banned", http.StatusForbidden, 0, ""}},
+	{request.ErrBanned, Refusal{"banned", http.StatusForbidden, 0, ""}},
 	{filestore.ErrReadOnly, Refusal{"read_only", http.StatusForbidden, 0, ""}},
 	{filestore.ErrNoFile, Refusal{"no_file", http.StatusNotFound, 0, ""}},
 	{filestore.ErrIncomplete, Refusal{"incomplete", http.StatusRequestTimeout, 1, "the upload broke off"}},
 	{context.Canceled, Refusal{"incomplete", http.StatusRequestTimeout, 1, "the request broke off"}},
 	{filestore.ErrDiffers, Refusal{"file_differs", http.StatusConflict, 0, ""}},
-	{room.ErrDeleted, Refusal{"room_deleted", http.StatusGone, 0, ""}},
+	{request.ErrDeleted, Refusal{"room_deleted", http.StatusGone, 0, ""}},
 	{filestore.ErrTooLarge, Refusal{"file_too_large", http.StatusRequestEntityTooLarge, 0, ""}},
 	{filestore.ErrRoomFull, Refusal{"room_files_full", http.StatusRequestEntityTooLarge, 0, ""}},
 	{filestore.ErrLimited, Refusal{"limited", http.StatusTooManyRequests, 10, ""}},
 	{filestore.ErrDamaged, Refusal{"file_damaged", http.StatusInternalServerError, 0, "the file is damaged"}},
-	{room.ErrClosed, Refusal{"draining", http.StatusServiceUnavailable, 1, "the server is restarting"}},
-	{room.ErrUpgrading, Refusal{"draining", http.StatusServiceUnavailable, 5, "the server is being upgraded"}},
-	{room.ErrNoMemory, Refusal{"overloaded", http.StatusServiceUnavailable, 2, "the server has no memory left for files"}},
-	{room.ErrNoSpace, Refusal{"storage_down", http.StatusServiceUnavailable, 30, "the server has no space left for files"}},
+	{driver.ErrClosed, Refusal{"draining", http.StatusServiceUnavailable, 1, "the server is restarting"}},
+	{request.ErrUpgrading, Refusal{"draining", http.StatusServiceUnavailable, 5, "the server is being upgraded"}},
+	{driver.ErrNoMemory, Refusal{"overloaded", http.StatusServiceUnavailable, 2, "the server has no memory left for files"}},
+	{request.ErrNoSpace, Refusal{"storage_down", http.StatusServiceUnavailable, 30, "the server has no space left for files"}},
 }
 
 // RefusalFor returns the refusal for an error of package files.

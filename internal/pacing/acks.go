@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/weftsync/weft/internal/envelope"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/envelope"
 )
 
 // pendingAcks remembers the moves that a room never saw. A merged move has the id of its last part, and the room's ack of
@@ -31,7 +31,7 @@ func (o *pendingAcks) add(ids [][]byte) {
 }
 
 // before returns the acks that must be sent ahead of a frame.
-func (o *pendingAcks) before(f protocol.Frame) (acks []protocol.Frame) {
+func (o *pendingAcks) before(f wire.Frame) (acks []wire.Frame) {
 	if o.count.Load() == 0 || !f.Soft() {
 		return nil
 	}
@@ -40,7 +40,7 @@ func (o *pendingAcks) before(f protocol.Frame) (acks []protocol.Frame) {
 		return nil
 	}
 	for _, id := range o.take(last) {
-		acks = append(acks, protocol.Ack(id, timestamp).AsSoft())
+		acks = append(acks, wire.Ack(id, timestamp).AsSoft())
 	}
 	return acks
 }

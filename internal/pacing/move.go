@@ -6,20 +6,20 @@ import (
 	"sync"
 
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // maxMoveBytes bounds a move, and the names and values of merged moves, in bytes.
 const maxMoveBytes = 1 << 10
 
-var parsers = sync.Pool{New: func() any { return protocol.NewParser(protocol.Limits{}) }}
+var parsers = sync.Pool{New: func() any { return wire.NewParser(wire.Limits{}) }}
 
 // withMove calls use if text is a move, from a client or from a room. The message is valid only during the call.
-func withMove(text []byte, use func(m *protocol.Message)) {
+func withMove(text []byte, use func(m *wire.Message)) {
 	if len(text) > maxMoveBytes || bytes.Contains(text, []byte(`"documentPatches":[{`)) {
 		return
 	}
-	parser := parsers.Get().(*protocol.Parser)
+	parser := parsers.Get().(*wire.Parser)
 	defer parsers.Put(parser)
 	defer parser.Done()
 	if m, err := parser.Parse(text); err == nil && isMove(m) {
@@ -27,8 +27,8 @@ func withMove(text []byte, use func(m *protocol.Message)) {
 	}
 }
 
-func isMove(m *protocol.Message) bool {
-	if m.Kind != protocol.Patch || len(m.Document.Patches) > 0 || m.Presence.Deltas > 0 {
+func isMove(m *wire.Message) bool {
+	if m.Kind != wire.Patch || len(m.Document.Patches) > 0 || m.Presence.Deltas > 0 {
 		return false
 	}
 	sets := false
@@ -44,17 +44,17 @@ func isMove(m *protocol.Message) bool {
 
 // merged is the latest value of each field that some moves have set. It owns its bytes.
 type merged struct {
-	entries protocol.ComponentPatches
+	entries wire.ComponentPatches
 	size    int
 }
 
-func (x *merged) add(moves *protocol.List) {
+func (x *merged) add(moves *wire.List) {
 	for _, entry := range patch.Entries(moves) {
 		own := x.entry(entry.Key)
 		for _, f := range entry.Fields {
 			field := patch.FieldIn(own.Fields, f.Name)
 			if field == nil {
-				own.Fields = append(own.Fields, protocol.Field{Name: bytes.Clone(f.Name)})
+				own.Fields = append(own.Fields, wire.Field{Name: bytes.Clone(f.Name)})
 				field = &own.Fields[len(own.Fields)-1]
 				x.size += len(f.Name)
 			}
@@ -64,11 +64,11 @@ func (x *merged) add(moves *protocol.List) {
 	}
 }
 
-func (x *merged) entry(key []byte) *protocol.ComponentPatch {
-	at := slices.IndexFunc(x.entries, func(entry protocol.ComponentPatch) bool { return bytes.Equal(entry.Key, key) })
+func (x *merged) entry(key []byte) *wire.ComponentPatch {
+	at := slices.IndexFunc(x.entries, func(entry wire.ComponentPatch) bool { return bytes.Equal(entry.Key, key) })
 	if at < 0 {
 		at = len(x.entries)
-		x.entries = append(x.entries, protocol.ComponentPatch{Key: bytes.Clone(key)})
+		x.entries = append(x.entries, wire.ComponentPatch{Key: bytes.Clone(key)})
 		x.size += len(key)
 	}
 	return &x.entries[at]
@@ -77,4 +77,4 @@ func (x *merged) entry(key []byte) *protocol.ComponentPatch {
 func (x *merged) isFull() bool { return x.size > maxMoveBytes }
 
 // list returns the JSON of a list with one patch.
-func (x *merged) list() []byte { return patch.Encode([]protocol.ComponentPatches{x.entries}) }
+func (x *merged) list() []byte { return patch.Encode([]wire.ComponentPatches{x.entries}) }

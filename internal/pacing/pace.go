@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/overload"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // pace is the time between two messages of a session.
@@ -22,6 +22,6 @@ func paceFor(level *overload.Level, cursors int) pace {
 	return pace{presence: max(quickest, level.Presence, crowd), edits: max(quickest, level.Edits, crowd/3)}
 }
 
-func (p pace) frame() protocol.Frame {
-	return protocol.NewFrame(fmt.Appendf(nil, `{"type":"pace","presence":%d,"edits":%d}`, p.presence.Milliseconds(), p.edits.Milliseconds()))
+func (p pace) frame() wire.Frame {
+	return wire.NewFrame(fmt.Appendf(nil, `{"type":"pace","presence":%d,"edits":%d}`, p.presence.Milliseconds(), p.edits.Milliseconds()))
 }

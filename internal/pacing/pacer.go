@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/overload"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Session is where a client's messages go. It does not retain text.
@@ -26,9 +26,9 @@ type remote interface {
 
 // Socket is where a room's messages go.
 type Socket interface {
-	Send(protocol.Frame)
-	Close(protocol.Close)
-	CloseGently(protocol.Close)
+	Send(wire.Frame)
+	Close(wire.Close)
+	CloseGently(wire.Close)
 }
 
 // Pacer stands between one socket and its session, in both directions. It is safe for concurrent use.
@@ -141,7 +141,7 @@ func (p *Pacer) beginInterval() {
 
 // buffer merges a message into the buffered moves, and reports whether it could.
 func (p *Pacer) buffer(text []byte) (isBuffered bool) {
-	withMove(text, func(m *protocol.Message) {
+	withMove(text, func(m *wire.Message) {
 		if m.ID == nil || len(m.ID) > maxIDBytes || p.acks.isFull() {
 			return
 		}
@@ -218,7 +218,7 @@ func (p *Pacer) SendPace(s Session) {
 }
 
 // Send passes a room's message to the socket, after the acks that it stands for.
-func (p *Pacer) Send(f protocol.Frame) {
+func (p *Pacer) Send(f wire.Frame) {
 	for _, ack := range p.acks.before(f) {
 		p.Socket.Send(ack)
 	}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/overload"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // fakePeer is both the session and the socket of a pacer. As the session, it acknowledges every message.
@@ -45,7 +45,7 @@ func (e *fakePeer) Unanswered() time.Duration { return e.unanswered }
 
 func (e *fakePeer) MovingCursors() int { return e.cursors }
 
-func (e *fakePeer) Send(f protocol.Frame) {
+func (e *fakePeer) Send(f wire.Frame) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.toClient = append(e.toClient, string(f.Text()))
@@ -54,7 +54,7 @@ func (e *fakePeer) Send(f protocol.Frame) {
 func (e *fakePeer) Receive(text []byte) {
 	e.toRoom = append(e.toRoom, string(text))
 	if e.unanswered == 0 {
-		e.pacer.Send(protocol.Ack(parse(string(text)).MessageID, 7).AsSoft())
+		e.pacer.Send(wire.Ack(parse(string(text)).MessageID, 7).AsSoft())
 	}
 }
 
@@ -240,8 +240,8 @@ func TestWaitingPreservesEachSendersOrder(t *testing.T) {
 		var w Waiting
 		random := rand.New(rand.NewPCG(seed, 0))
 		sent, got := map[string][]string{}, map[string][]string{}
-		into := func(bySender map[string][]string) func(protocol.Frame) {
-			return func(f protocol.Frame) {
+		into := func(bySender map[string][]string) func(wire.Frame) {
+			return func(f wire.Frame) {
 				sender := parse(string(f.Text())).ClientID
 				bySender[sender] = append(bySender[sender], string(f.Text()))
 			}
@@ -249,9 +249,9 @@ func TestWaitingPreservesEachSendersOrder(t *testing.T) {
 		for n := range 600 {
 			sender := []byte([]string{`"a"`, `"a\"b"`, `"a\\"`}[random.IntN(3)])
 			document, presence := anyPatches(random, n)
-			f := protocol.Broadcast(sender, nil, []byte(presence), 0)
+			f := wire.Broadcast(sender, nil, []byte(presence), 0)
 			if document != "[]" {
-				f = protocol.Broadcast(sender, []byte(document), []byte(presence), int64(n))
+				f = wire.Broadcast(sender, []byte(document), []byte(presence), int64(n))
 			}
 			into(sent)(f)
 			w.Add(f, into(got))
@@ -269,7 +269,7 @@ func TestMovesDoNotOvertakeTheRoomsPresenceMessage(t *testing.T) {
 	var w Waiting
 	var senders []string
 	for _, sender := range []string{`"a"`, `""`} {
-		w.Add(protocol.Broadcast([]byte(sender), nil, []byte(`[{"a/user":{"x":1}}]`), 0), func(f protocol.Frame) {
+		w.Add(wire.Broadcast([]byte(sender), nil, []byte(`[{"a/user":{"x":1}}]`), 0), func(f wire.Frame) {
 			senders = append(senders, parse(string(f.Text())).ClientID)
 		})
 	}

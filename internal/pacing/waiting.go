@@ -1,8 +1,8 @@
 package pacing
 
 import (
-	"github.com/weftsync/weft/internal/envelope"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/envelope"
 )
 
 // Waiting holds the latest state of the other clients' cursors while a socket cannot be written to. The zero value is
@@ -16,7 +16,7 @@ type Waiting struct {
 const maxWaitingBytes = 64 << 10
 
 // Add keeps f if it is a move. Otherwise it calls queue with the moves that must precede f, and then with f.
-func (w *Waiting) Add(f protocol.Frame, queue func(protocol.Frame)) {
+func (w *Waiting) Add(f wire.Frame, queue func(wire.Frame)) {
 	sender, _ := envelope.Patch(f.Text())
 	switch {
 	case sender == nil:
@@ -30,12 +30,12 @@ func (w *Waiting) Add(f protocol.Frame, queue func(protocol.Frame)) {
 	queue(f)
 }
 
-func (w *Waiting) keep(sender []byte, f protocol.Frame) (kept bool) {
+func (w *Waiting) keep(sender []byte, f wire.Frame) (kept bool) {
 	moves := w.bySender[string(sender)]
 	if !f.Soft() || moves == nil && w.size > maxWaitingBytes || moves != nil && moves.isFull() {
 		return false
 	}
-	withMove(f.Text(), func(m *protocol.Message) {
+	withMove(f.Text(), func(m *wire.Message) {
 		if w.bySender == nil {
 			w.bySender = map[string]*merged{}
 		}
@@ -53,16 +53,16 @@ func (w *Waiting) keep(sender []byte, f protocol.Frame) (kept bool) {
 }
 
 // Flush calls queue with one move for each sender.
-func (w *Waiting) Flush(queue func(protocol.Frame)) {
+func (w *Waiting) Flush(queue func(wire.Frame)) {
 	for sender := range w.bySender {
 		w.flushOf(sender, queue)
 	}
 }
 
-func (w *Waiting) flushOf(sender string, queue func(protocol.Frame)) {
+func (w *Waiting) flushOf(sender string, queue func(wire.Frame)) {
 	if moves := w.bySender[sender]; moves != nil {
 		delete(w.bySender, sender)
 		w.size -= len(sender) + moves.size
-		queue(protocol.Broadcast([]byte(sender), nil, moves.list(), 0))
+		queue(wire.Broadcast([]byte(sender), nil, moves.list(), 0))
 	}
 }

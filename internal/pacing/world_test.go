@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/internal/testutil/testrand"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 const ms = time.Millisecond
@@ -177,14 +177,14 @@ func (p *page) move() {
 	}
 }
 
-func (p *page) Send(f protocol.Frame) {
+func (p *page) Send(f wire.Frame) {
 	var received struct{ Presence time.Duration }
-	if !protocol.IsAck(f) && json.Unmarshal(f.Text(), &received) == nil {
+	if !wire.IsAck(f) && json.Unmarshal(f.Text(), &received) == nil {
 		p.locked(func() { p.pace = received.Presence * ms })
 	}
 }
 
-var someMove = protocol.Broadcast([]byte(`"a"`), nil, []byte(`[{}]`), 0)
+var someMove = wire.Broadcast([]byte(`"a"`), nil, []byte(`[{}]`), 0)
 
 func (p *page) Receive(text []byte) {
 	p.room.Note(p.id, someMove)
@@ -197,7 +197,7 @@ func (p *page) Receive(text []byte) {
 		p.unacked = append(p.unacked, time.Now())
 		p.unsent = append(p.unsent, func() {
 			p.locked(func() { p.unacked = p.unacked[1:] })
-			p.pacer.Send(protocol.Ack([]byte(id), 0).AsSoft())
+			p.pacer.Send(wire.Ack([]byte(id), 0).AsSoft())
 		})
 	})
 }

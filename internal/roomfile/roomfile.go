@@ -1,4 +1,4 @@
-// Package roomfile parses a file that should hold a room. Unlike [room.ParseSnapshot], it does not mistake some other
+// Package roomfile parses a file that should hold a room. Unlike [document.ParseSnapshot], it does not mistake some other
 // JSON file with a timestamp for an empty room.
 package roomfile
 
@@ -6,24 +6,24 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/usertext"
-	"github.com/weftsync/weft/room"
 )
 
-// Parse parses a room's file, which must have the member "state". Errors wrap [room.ErrBadSnapshot].
-func Parse(data []byte) (*room.Snapshot, error) { return parse(data) }
+// Parse parses a room's file, which must have the member "state". Errors wrap [document.ErrBadSnapshot].
+func Parse(data []byte) (*document.Snapshot, error) { return parse(data) }
 
 // ParseStored is like [Parse], but reads a file with nothing but a timestamp as an empty room: no
 // content is lost when that file is replaced.
-func ParseStored(data []byte) (*room.Snapshot, error) {
+func ParseStored(data []byte) (*document.Snapshot, error) {
 	return parse(data, "timestamp", "timestamps", "forgotten", "written", "record", "file")
 }
 
-func parse(data []byte, bare ...string) (*room.Snapshot, error) {
+func parse(data []byte, bare ...string) (*document.Snapshot, error) {
 	if text, err := usertext.Decode(data); err == nil && LacksState(text, bare...) {
-		return nil, fmt.Errorf(`%w: there is no member "state", which holds a room's document`, room.ErrBadSnapshot)
+		return nil, fmt.Errorf(`%w: there is no member "state", which holds a room's document`, document.ErrBadSnapshot)
 	}
-	return room.ParseSnapshot(data)
+	return document.ParseSnapshot(data)
 }
 
 // LacksState reports whether text is a well-formed object without the member "state". If bare lists

@@ -8,8 +8,8 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // document is a document or a client's presence. Keys and names are canonical JSON strings. The
@@ -79,7 +79,7 @@ func (d *document) set(f *field, v value) {
 }
 
 // mayOutgrow reports whether the release refused a list because of a size limit.
-func (d *document) mayOutgrow(l *protocol.List, limit int) bool {
+func (d *document) mayOutgrow(l *wire.List, limit int) bool {
 	size := int64(d.size) + 4*int64(len(l.Raw))
 	for _, p := range slices.Concat(l.Patches...) {
 		for _, f := range p.Fields {
@@ -91,9 +91,9 @@ func (d *document) mayOutgrow(l *protocol.List, limit int) bool {
 	return len(l.Patches) > 0 && size > int64(limit)
 }
 
-func (d *document) apply(l *protocol.List, timestamp int64) {
+func (d *document) apply(l *wire.List, timestamp int64) {
 	for _, p := range slices.Concat(l.Patches...) {
-		if c := d.components.values[string(p.Key)]; p.Exists != protocol.Updates || c != nil && c.live {
+		if c := d.components.values[string(p.Key)]; p.Exists != wire.Updates || c != nil && c.live {
 			d.patch(d.component(p.Key), &p, timestamp)
 		}
 	}
@@ -101,8 +101,8 @@ func (d *document) apply(l *protocol.List, timestamp int64) {
 
 // patch writes to a component. A deletion forgets all earlier fields, and a creation after it only
 // their values.
-func (d *document) patch(c *component, p *protocol.ComponentPatch, timestamp int64) {
-	deletes := p.Exists == protocol.Deletes
+func (d *document) patch(c *component, p *wire.ComponentPatch, timestamp int64) {
+	deletes := p.Exists == wire.Deletes
 	if deletes || !c.live {
 		for name, f := range c.fields.values {
 			d.set(f, value{})
@@ -167,7 +167,7 @@ func (d *document) readTimestamps(object []byte) {
 // members yields the names and values in an object of valid JSON.
 func members(object []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(name, value []byte) bool) {
-		for all := parts(object); len(all) >= 2 && yield(protocol.Canonical(all[0]), all[1]); {
+		for all := parts(object); len(all) >= 2 && yield(wire.Canonical(all[0]), all[1]); {
 			all = all[2:]
 		}
 	}

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // Replay returns a room's document at the end of the log. c is the room's checkpoint, or nil if it
@@ -38,7 +38,7 @@ func (l *Log) Replay(id string, c *Checkpoint, limits room.Limits) (s *room.Snap
 // replay is the part of a room's state that affects its document.
 type replay struct {
 	limits    room.Limits
-	parser    *protocol.Parser
+	parser    *wire.Parser
 	document  *document
 	timestamp int64
 	sessions  map[string]*session
@@ -63,7 +63,7 @@ const maxBufferLength = 1 << 30
 
 func newReplay(c *Checkpoint, limits room.Limits) *replay {
 	r := &replay{
-		limits: limits.WithDefaults(), parser: protocol.NewParser(protocol.Limits{MaxBufferLength: maxBufferLength}),
+		limits: limits.WithDefaults(), parser: wire.NewParser(wire.Limits{MaxBufferLength: maxBufferLength}),
 		document: documentOf(c.Snapshot), timestamp: c.Snapshot.Timestamp(),
 		sessions: map[string]*session{}, clients: map[string]*client{},
 	}
@@ -117,7 +117,7 @@ func (r *replay) receive(x *session, text string) bool {
 	if err != nil {
 		return false
 	}
-	writes := m.Kind == protocol.Patch || m.Kind == protocol.Reconnect && m.ProtocolVersion == protocolVersion
+	writes := m.Kind == wire.Patch || m.Kind == wire.Reconnect && m.ProtocolVersion == protocolVersion
 	if !writes || x.permission != room.ReadWrite {
 		return true
 	}

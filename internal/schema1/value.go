@@ -7,7 +7,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // value is a field's JSON, or a list of it once a delta was applied. The zero value is no value.
@@ -35,7 +35,7 @@ func (v value) appendJSON(b []byte) []byte {
 
 // with returns the value after a buffer delta, and makes v unusable. As in JavaScript, a string is
 // a list of UTF-16 units, and any other truthy value leaves holes where a list would get zeros.
-func (v value) with(d *protocol.Delta) value {
+func (v value) with(d *wire.Delta) value {
 	filler := "0"
 	if v.list == nil {
 		text := v.text
@@ -81,7 +81,7 @@ var character = regexp.MustCompile(`(?s)\\u....|\\.|.`)
 
 // pushUnits adds each UTF-16 unit of a JSON string as a string of its own.
 func (v *value) pushUnits(text string) {
-	quoted := string(protocol.Canonical([]byte(text)))
+	quoted := string(wire.Canonical([]byte(text)))
 	for _, c := range character.FindAllString(quoted[1:len(quoted)-1], -1) {
 		if r, _ := utf8.DecodeRuneInString(c); utf16.RuneLen(r) == 2 {
 			high, low := utf16.EncodeRune(r)

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Query selects the entities that meet all of its conditions. In a cluster it travels to the room's owner as JSON.
@@ -36,7 +36,7 @@ type Names map[string]bool
 func NamesOf(names ...string) Names {
 	set := Names{}
 	for _, name := range names {
-		set[unquoted(string(protocol.AppendQuoted(nil, name)))] = true
+		set[unquoted(string(wire.AppendQuoted(nil, name)))] = true
 	}
 	return set
 }
@@ -188,7 +188,7 @@ func (q *Query) selectedPart(c *document.Component) *document.Component {
 func (q *Query) AppendJSON(b []byte, e Entity) []byte {
 	b = append(b, `{"id":"`+e.ID+`"`...)
 	if author := e.Components[0].Author(); author != document.NoAuthor {
-		b = protocol.AppendQuoted(append(b, `,"author":`...), author.Value())
+		b = wire.AppendQuoted(append(b, `,"author":`...), author.Value())
 	}
 	b = append(b, `,"components":{`...)
 	comma := ""

@@ -17,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -143,13 +143,13 @@ func (s *scenario) start() *node {
 func (n *node) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	return errors.Join(n.CloseAll(ctx, protocol.CloseRestart), repeat(func() error { return n.single.Close(ctx) }))
+	return errors.Join(n.CloseAll(ctx, wire.CloseRestart), repeat(func() error { return n.single.Close(ctx) }))
 }
 
 func (n *node) kill() {
 	n.link.disconnect()
 	n.handovers.Wait()
-	_ = n.CloseAll(context.Background(), protocol.CloseRestart)
+	_ = n.CloseAll(context.Background(), wire.CloseRestart)
 	_ = n.single.Close(context.Background())
 }
 
@@ -161,13 +161,13 @@ type socket struct {
 	frames []string
 }
 
-func (c *socket) Send(f protocol.Frame) {
+func (c *socket) Send(f wire.Frame) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.frames = append(c.frames, string(f.Text()))
 }
 
-func (*socket) Close(protocol.Close) {}
+func (*socket) Close(wire.Close) {}
 
 func (c *socket) got(kind string) bool {
 	synctest.Wait()

@@ -20,11 +20,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // Reasons for refusing a call. Besides these and the errors of a [room.Host], a call may fail with [room.ErrDeleted],

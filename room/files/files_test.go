@@ -18,9 +18,9 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store/archive"

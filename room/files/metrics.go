@@ -5,8 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/filehttp"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // direction says how a transfer is counted.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/rolename"
-	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 )
 

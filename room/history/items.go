@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Item is one author's burst of work, or one event of another kind.
@@ -128,7 +128,7 @@ func (t *task) withKey(ctx context.Context, o Outline, all []*burst, key string)
 	if key == "" {
 		return all, nil
 	}
-	name := string(protocol.AppendQuoted(nil, key))
+	name := string(wire.AppendQuoted(nil, key))
 	for _, b := range all {
 		has := false
 		for key := range b.touched {

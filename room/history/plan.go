@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/engine/undo"
-	"github.com/weftsync/weft/internal/rules"
 )
 
 // plan is the request that a revert sends to its room; see [undo.Planner.Plan].

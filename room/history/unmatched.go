@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/near"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Unmatched is a subject, a client or a key that nothing has.
@@ -141,7 +141,7 @@ func UnmatchedKeys(keys []string, s *Snapshot) (all []Unmatched) {
 		}
 	}
 	for _, key := range keys {
-		quoted := string(protocol.AppendQuoted(nil, key))
+		quoted := string(wire.AppendQuoted(nil, key))
 		if known[quoted] {
 			continue
 		}

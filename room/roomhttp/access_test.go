@@ -13,9 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/internal/assembly/revoke"
+	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/webhook"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/internal/envelope"
+	"github.com/weftsync/weft/internal/wire/envelope"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )

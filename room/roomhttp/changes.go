@@ -15,10 +15,11 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -212,7 +213,7 @@ func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 			free()
 		}
 		if closed != nil {
-			if *closed == protocol.CloseSlowConsumer {
+			if *closed == wire.CloseSlowConsumer {
 				a.metrics.slow.Inc()
 				a.config.Logger.Info("a reader of changes was too slow and must reconnect", "room", truncate(x.room), "by", x.caller.ID())
 			}

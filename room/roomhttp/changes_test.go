@@ -16,8 +16,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store"
 )
 
@@ -170,7 +170,7 @@ func (q *streamRecorder) text() string {
 func TestFollowersConnectAndDisconnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rooms := room.NewManager(room.Config{})
-		defer func() { _ = rooms.CloseAll(context.Background(), protocol.CloseRestart) }()
+		defer func() { _ = rooms.CloseAll(context.Background(), wire.CloseRestart) }()
 		if _, err := rooms.Create(t.Context(), "r", nil); err != nil {
 			t.Fatal(err)
 		}
@@ -204,12 +204,12 @@ func TestFollowersConnectAndDisconnect(t *testing.T) {
 // A follower that falls behind is closed instead of missing frames.
 func TestSlowFollower(t *testing.T) {
 	f := &follower{wake: make(chan struct{}, 1)}
-	f.Send(protocol.NewFrame(make([]byte, 2*maxBehind))) // one message may be any size
-	f.Send(protocol.NewFrame(make([]byte, maxBehind)))
-	f.Send(protocol.NewFrame(make([]byte, 1)))
-	f.Send(protocol.NewFrame(make([]byte, 1)))
+	f.Send(wire.NewFrame(make([]byte, 2*maxBehind))) // one message may be any size
+	f.Send(wire.NewFrame(make([]byte, maxBehind)))
+	f.Send(wire.NewFrame(make([]byte, 1)))
+	f.Send(wire.NewFrame(make([]byte, 1)))
 	frames, closed := f.take()
-	if len(frames) != 2 || closed == nil || *closed != protocol.CloseSlowConsumer {
+	if len(frames) != 2 || closed == nil || *closed != wire.CloseSlowConsumer {
 		t.Errorf("%d frames, closed %v", len(frames), closed)
 	}
 }
@@ -315,7 +315,7 @@ func TestStreamBeginsAfterItsInitialDiff(t *testing.T) {
 		if synctest.Wait(); !w.Flushed || w.Code != 200 {
 			t.Errorf("the response has not begun: %d %s", w.Code, w.Body)
 		}
-		if err := rooms.CloseAll(t.Context(), protocol.CloseRestart); err != nil {
+		if err := rooms.CloseAll(t.Context(), wire.CloseRestart); err != nil {
 			t.Error(err)
 		}
 		serving.Wait()

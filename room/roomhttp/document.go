@@ -10,12 +10,12 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/history"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 func (a *api) documentOperations() []operation {
@@ -249,7 +249,7 @@ func (a *api) attempt(x *exchange, steps []Step, keys []string, must *int64) (no
 	if err != nil {
 		return 0, nil, err
 	}
-	weight := protocol.Weight(snapshot)
+	weight := wire.Weight(snapshot)
 	if weight > maxPatched {
 		return 0, nil, tooLarge
 	}

@@ -11,15 +11,15 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/internal/search"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/history"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 func (a *api) entityOperations() []operation {
@@ -194,7 +194,7 @@ func (a *api) listEntities(x *exchange) error {
 	}
 	next := []byte("null")
 	if len(found) > limit {
-		found, next = found[:limit], protocol.AppendQuoted(nil, cmp.Or(found[limit-1].ID, afterEmptyID))
+		found, next = found[:limit], wire.AppendQuoted(nil, cmp.Or(found[limit-1].ID, afterEmptyID))
 	}
 	b := fmt.Appendf(nil, `{"timestamp":%d,"items":[`, timestamp)
 	for i, e := range found {
@@ -204,7 +204,7 @@ func (a *api) listEntities(x *exchange) error {
 	if warnings := x.searchWarnings(set, len(found) > 0); len(warnings) > 0 {
 		b = append(b, `,"warnings":[`...)
 		for i, warning := range warnings {
-			b = protocol.AppendQuoted(patch.Comma(b, i == 0), warning)
+			b = wire.AppendQuoted(patch.Comma(b, i == 0), warning)
 		}
 		b = append(b, ']')
 	}
@@ -279,7 +279,7 @@ func (a *api) writeDeletion(x *exchange, w room.Write) (int64, error) {
 		}
 		return 0, cmp.Or[error](err, errNoEntity)
 	}
-	var deletions protocol.ComponentPatches
+	var deletions wire.ComponentPatches
 	for _, c := range found[0].Components {
 		deletions = append(deletions, patch.Deletion(c.Key))
 	}

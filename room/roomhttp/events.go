@@ -11,7 +11,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/room/journal"
+	"github.com/weftsync/weft/internal/journal"
 )
 
 func (a *api) eventOperations() []operation {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/room/journal"
+	"github.com/weftsync/weft/internal/journal"
 )
 
 // event waits for the stream's next event.

@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -48,7 +49,7 @@ func (f *follower) join(ctx context.Context, host room.Host, id string, since in
 	if err != nil {
 		return err
 	}
-	f.session.Receive(fmt.Appendf(nil, `{"type":"reconnect","lastTimestamp":%d,"protocolVersion":%d}`, since, protocol.Version))
+	f.session.Receive(fmt.Appendf(nil, `{"type":"reconnect","lastTimestamp":%d,"protocolVersion":%d}`, since, wire.Version))
 	return nil
 }
 
@@ -63,7 +64,7 @@ func (f *follower) Send(frame protocol.Frame) {
 	case f.closed != nil:
 		return
 	case f.bytes+frame.Len()-max(f.largest, frame.Len()) > maxBehind:
-		f.closed = &protocol.CloseSlowConsumer
+		f.closed = &wire.CloseSlowConsumer
 	default:
 		f.queue = append(f.queue, frame)
 		f.bytes, f.largest = f.bytes+frame.Len(), max(f.largest, frame.Len())
@@ -161,7 +162,7 @@ func (f *follower) untilSynced(ctx context.Context, each func(serverMessage)) (i
 
 // ended is the error for a room that has closed a session.
 func ended(c protocol.Close) error {
-	if c == protocol.CloseRoomDeleted {
+	if c == wire.CloseRoomDeleted {
 		return room.ErrDeleted
 	}
 	return problem(http.StatusServiceUnavailable, "the room has closed: %s; try again", c.Reason)

@@ -15,8 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/archivetest"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // changed is the whole response to a change. The lists are not in Changed, which programs may compare.
@@ -55,8 +55,8 @@ func (c *changed) listIgnored(patches []byte, missing meta.Positions) {
 }
 
 // whyIgnored returns no reason for an entry that was applied.
-func whyIgnored(p *protocol.ComponentPatch, missing bool) (reason, advice string) {
-	deletes, isID := p.Exists == protocol.Deletes, missing && !strings.Contains(string(p.Key), "/")
+func whyIgnored(p *wire.ComponentPatch, missing bool) (reason, advice string) {
+	deletes, isID := p.Exists == wire.Deletes, missing && !strings.Contains(string(p.Key), "/")
 	switch {
 	case deletes && patch.IsSingleton(p.Key):
 		return "singleton", "a singleton cannot be deleted, because open pages would keep it; set its fields instead"

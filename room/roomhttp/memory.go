@@ -9,11 +9,11 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // A request reserves the process's memory before each step that allocates in proportion to its input or its room; see

@@ -3,7 +3,7 @@ package roomhttp
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 // metrics has no label whose cardinality a caller can increase.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/inflight"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // operation is one API endpoint.
@@ -241,8 +241,8 @@ func checkID(what, id string) error {
 	switch {
 	case id == "":
 		return problem(http.StatusBadRequest, "%s is empty", what)
-	case protocol.IsLongID(id):
-		return problem(http.StatusBadRequest, "%s has more than %d bytes", what, protocol.MaxID)
+	case wire.IsLongID(id):
+		return problem(http.StatusBadRequest, "%s has more than %d bytes", what, wire.MaxID)
 	case !utf8.ValidString(id):
 		return problem(http.StatusBadRequest, "%s is not UTF-8", what)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -79,7 +80,7 @@ func (a *api) putPresence(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	if weight := protocol.Weight(patches); weight > shortBody { // like small edits, cursors pass even when memory is short
+	if weight := wire.Weight(patches); weight > shortBody { // like small edits, cursors pass even when memory is short
 		shape := cost.OfPatches(patches)
 		if err := x.reserve(max(shape.Write(), shape.Inspect())); err != nil {
 			return err
@@ -138,7 +139,7 @@ func (a *api) publishPresence(x *exchange, key agentKey, patches []byte, ttl tim
 				return a.endPresence(x, key.client, agent.session.ID())
 			}
 			return nil
-		case why.Code == protocol.CodePolicy:
+		case why.Code == wire.CodePolicy:
 			return problem(http.StatusBadRequest, "%s", why.Reason)
 		case tries > 0:
 			return problem(http.StatusServiceUnavailable, "%s; try again", why.Reason)

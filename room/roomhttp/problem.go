@@ -7,8 +7,8 @@ import (
 	"net/http"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/filehttp"
-	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"

@@ -14,7 +14,7 @@ import (
 )
 
 // Revocations withdraws access granted by tokens. Each name starts with its kind: jti:, subject: or
-// clientId:. The list in package authz/revoke implements it.
+// clientId:. The list in package revoke implements it.
 type Revocations interface {
 	// All returns the expiry time of each revocation.
 	All(ctx context.Context) (map[string]time.Time, error)

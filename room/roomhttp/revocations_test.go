@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/room"
 )
 

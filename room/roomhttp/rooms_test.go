@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // refused checks that the response is a problem whose detail contains words.
@@ -85,7 +85,7 @@ func TestDeletedRoomsAreClosed(t *testing.T) {
 	x.create("r")
 	c := x.connect("r", "somebody")
 	x.do("DELETE", "/v1/rooms/r", "").is(http.StatusNoContent, "")
-	if why := <-c.closed; why != protocol.CloseRoomDeleted {
+	if why := <-c.closed; why != wire.CloseRoomDeleted {
 		t.Errorf("closed with %v", why)
 	}
 	_, err := x.host.Connect(t.Context(), "r", room.ConnectOptions{Socket: c, Client: "somebody", Grant: room.Grant{Permission: room.ReadWrite}})

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 func (a *api) ruleOperations() []operation {
@@ -108,7 +108,7 @@ func (a *api) checkPresenceRules(x *exchange, client string, patches []byte) err
 	if found == nil {
 		return nil
 	}
-	rules.Note(a.driven.Rules, a.driven.Journal, x.room, client, found)
+	driver.NoteViolations(a.driven.Rules, a.driven.Journal, x.room, client, found)
 	refusal := new(rules.Error)
 	refusal.Add(found, 0)
 	return refusal

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/near"
-	"github.com/weftsync/weft/internal/rules"
 )
 
 const maxWarnings = 10

@@ -15,8 +15,8 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 func (a *api) sessionOperations() []operation {
@@ -209,13 +209,13 @@ func (a *api) endSession(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	ctx, host, reason := x.r.Context(), a.config.Host, protocol.CutReason(x.text("reason"))
+	ctx, host, reason := x.r.Context(), a.config.Host, wire.CutReason(x.text("reason"))
 	if ban > 0 {
 		if err := host.Ban(ctx, x.room, s.ClientID, ban, reason); err != nil {
 			return err
 		}
 	}
-	err = host.Disconnect(ctx, x.room, s.ID, protocol.PolicyViolation(cmp.Or(reason, "removed from the room")))
+	err = host.Disconnect(ctx, x.room, s.ID, wire.PolicyViolation(cmp.Or(reason, "removed from the room")))
 	if err != nil && !(ban > 0 && errors.Is(err, room.ErrNoSession)) { // the ban may have closed it
 		return err
 	}

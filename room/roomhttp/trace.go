@@ -9,7 +9,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/room/trace"
+	"github.com/weftsync/weft/internal/trace"
 )
 
 func (a *api) traceOperations() []operation {

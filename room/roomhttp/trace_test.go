@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/room/trace"
+	"github.com/weftsync/weft/internal/trace"
 )
 
 func TestTraceShowsFramesWithoutTheirContent(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 func TestSchemaKeepsThePresetsGuards(t *testing.T) {

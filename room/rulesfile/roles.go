@@ -7,8 +7,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/rolename"
-	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/internal/yamlfile"
 )
 

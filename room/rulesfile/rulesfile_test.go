@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 const noteSchema = "{\"components\": {\n\t\"note\": {\"sync\": \"document\", \"singleton\": false, \"versions\": [\"v1\"], \"fields\": {\n" +

@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/usertext"
 	"github.com/weftsync/weft/internal/yamlfile"
 )

@@ -3,9 +3,9 @@ package webhook_test
 import (
 	"testing"
 
+	"github.com/weftsync/weft/internal/testutil/queuetest"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
-	"github.com/weftsync/weft/room/webhook/queuetest"
 )
 
 func TestFileImplementsQueue(t *testing.T) {

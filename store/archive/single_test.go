@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/testutil/hosttest"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/hosttest"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/archivetest"
 	. "github.com/weftsync/weft/store/archive/internal/fixture"
@@ -42,13 +42,13 @@ func startOneNode(t *testing.T, s *Site, c room.Config) *oneNode {
 }
 
 func (n *oneNode) stop() error {
-	return errors.Join(n.CloseAll(context.Background(), protocol.CloseNormal), n.single.Close(context.Background()))
+	return errors.Join(n.CloseAll(context.Background(), wire.CloseNormal), n.single.Close(context.Background()))
 }
 
 type discardSocket struct{}
 
-func (discardSocket) Send(protocol.Frame)  {}
-func (discardSocket) Close(protocol.Close) {}
+func (discardSocket) Send(wire.Frame)  {}
+func (discardSocket) Close(wire.Close) {}
 
 // send has a client send a patch, and returns the room's timestamp afterwards.
 func (n *oneNode) send(id, member, patch string) int64 {
@@ -178,8 +178,8 @@ func TestSingleWhileTheArchiveIsDown(t *testing.T) {
 	if !errors.As(err, new(*room.NotAsked)) {
 		t.Errorf("a room that is not loaded: %v", err)
 	}
-	var refusal interface{ CloseSocket() protocol.Close }
-	if _, err := n.Connect(t.Context(), "other", room.ConnectOptions{}); !errors.As(err, &refusal) || refusal.CloseSocket().Code != protocol.CodeTryLater {
+	var refusal interface{ CloseSocket() wire.Close }
+	if _, err := n.Connect(t.Context(), "other", room.ConnectOptions{}); !errors.As(err, &refusal) || refusal.CloseSocket().Code != wire.CodeTryLater {
 		t.Errorf("a client is refused with %v", err)
 	}
 	_ = n.Flush(t.Context(), "r") // see the status
@@ -254,7 +254,7 @@ func TestStopDoesNotWaitForUnchangedRooms(t *testing.T) {
 				s.Requests()
 				ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 				defer cancel()
-				Succeeds(t, n.CloseAll(ctx, protocol.CloseRestart))
+				Succeeds(t, n.CloseAll(ctx, wire.CloseRestart))
 				Succeeds(t, n.single.Close(ctx))
 				if reads := s.Requests()["get"]; reads > rooms/2 {
 					t.Errorf("the stop took %d reads", reads)

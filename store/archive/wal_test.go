@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/archivetest"
 	"github.com/weftsync/weft/store/archive/internal/fixture"

@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -17,12 +18,12 @@ import (
 // document is a room that one client edits.
 type document struct {
 	state  *engine.State
-	parser *protocol.Parser
+	parser *wire.Parser
 }
 
 // newDocument starts from a snapshot, or empty if s is nil.
 func newDocument(s *room.Snapshot) *document {
-	d := &document{state: engine.NewState(s, room.Limits{}), parser: protocol.NewParser(protocol.Limits{})}
+	d := &document{state: engine.NewState(s, room.Limits{}), parser: wire.NewParser(protocol.Limits{})}
 	d.state.Apply(engine.Event{Kind: engine.Join, Session: "s", Client: "c", Grant: room.Grant{Permission: room.ReadWrite}})
 	return d
 }
@@ -31,7 +32,7 @@ func newDocument(s *room.Snapshot) *document {
 func (d *document) edit(t *testing.T, patch string) {
 	t.Helper()
 	m, err := d.parser.Parse([]byte(`{"type":"patch","messageId":"m","documentPatches":[` + patch + `]}`))
-	if err != nil || m.Kind != protocol.Patch {
+	if err != nil || m.Kind != wire.Patch {
 		t.Fatalf("the patch %s is no patch: %v", patch, err)
 	}
 	before := d.state.Document().Timestamp()
@@ -62,7 +63,7 @@ func small(t *testing.T, what string, n int) *room.Snapshot {
 	t.Helper()
 	d := newDocument(nil)
 	for i := range n {
-		d.edit(t, fmt.Sprintf(`{"it/name":{"_exists":true,"is":%s,"at":%d}}`, protocol.AppendQuoted(nil, what), i))
+		d.edit(t, fmt.Sprintf(`{"it/name":{"_exists":true,"is":%s,"at":%d}}`, wire.AppendQuoted(nil, what), i))
 	}
 	return d.snapshot()
 }
@@ -100,7 +101,7 @@ func (m content) read(d *jsontext.Decoder, path string, depth int) error {
 		if err != nil {
 			return err
 		}
-		if err := m.read(d, path+"/"+string(protocol.Canonical(bytes.Clone(name))), depth-1); err != nil {
+		if err := m.read(d, path+"/"+string(wire.Canonical(bytes.Clone(name))), depth-1); err != nil {
 			return err
 		}
 	}

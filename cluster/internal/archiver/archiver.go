@@ -11,9 +11,9 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // Config holds what an [Archiver] needs in addition to its incarnation.

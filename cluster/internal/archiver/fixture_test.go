@@ -26,9 +26,9 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/archivetest"
 )
@@ -291,7 +291,7 @@ func (r *resident) apply(q *request.Request) *room.Snapshot {
 func (r *resident) draw(key string) *room.Snapshot { return r.write(key, "") }
 
 func (r *resident) write(key, text string) *room.Snapshot {
-	return r.apply(must(request.NewWrite(request.Write{Patches: fmt.Appendf(nil, `[{%q:{"_exists":true,"text":"%s"}}]`, key, text)}, protocol.Limits{})))
+	return r.apply(must(request.NewWrite(request.Write{Patches: fmt.Appendf(nil, `[{%q:{"_exists":true,"text":"%s"}}]`, key, text)}, wire.Limits{})))
 }
 
 // save stores a checkpoint.

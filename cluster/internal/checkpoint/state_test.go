@@ -14,8 +14,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // roomState is a room that advances one applied entry at a time.
@@ -45,7 +45,7 @@ func (s *roomState) leave(id string) {
 func (s *roomState) receive(id, text string) {
 	s.t.Helper()
 	s.applied++
-	m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(text))
+	m, err := wire.NewParser(wire.Limits{}).Parse([]byte(text))
 	if err != nil {
 		s.t.Fatal(err)
 	}

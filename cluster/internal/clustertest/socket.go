@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // RecordingSocket is a socket that records what it receives. The zero value is ready to use.
@@ -14,10 +14,10 @@ type RecordingSocket struct {
 }
 
 // Send records the frame's text.
-func (e *RecordingSocket) Send(f protocol.Frame) { e.note(string(f.Text())) }
+func (e *RecordingSocket) Send(f wire.Frame) { e.note(string(f.Text())) }
 
 // Close records the reason, prefixed with "closed: ".
-func (e *RecordingSocket) Close(c protocol.Close) { e.note("closed: " + c.Reason) }
+func (e *RecordingSocket) Close(c wire.Close) { e.note("closed: " + c.Reason) }
 
 func (e *RecordingSocket) note(what string) {
 	e.mu.Lock()

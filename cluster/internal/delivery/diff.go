@@ -3,12 +3,12 @@ package delivery
 import (
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // DiffBundle returns the bundle that delivers a diff to an edge's waiting sessions. The zero frame
 // means an empty diff.
-func DiffBundle(partition int, epoch uint64, room string, sessions []string, frame protocol.Frame) *replog.Bundle {
+func DiffBundle(partition int, epoch uint64, room string, sessions []string, frame wire.Frame) *replog.Bundle {
 	b := &replog.Bundle{Partition: partition, Epoch: epoch}
 	for _, session := range sessions {
 		if ask := replog.QueryIDOf(session); ask != 0 {
@@ -46,7 +46,7 @@ func parseDiff(data []byte) (*incomingDiff, error) {
 		r.Fail("a diff is too long, or has no such partition")
 	}
 	if r.Err == nil {
-		d.text = protocol.Begin(d.length)
+		d.text = wire.Begin(d.length)
 	}
 	return d, r.Err
 }
@@ -57,9 +57,9 @@ func (d *incomingDiff) take(part []byte) *replog.Bundle {
 	if d.got += len(part); d.got < d.length {
 		return nil
 	}
-	frame := protocol.Frame{}
+	frame := wire.Frame{}
 	if d.length > 0 {
-		frame = protocol.Seal(d.text)
+		frame = wire.Seal(d.text)
 	}
 	return DiffBundle(d.partition, d.epoch, d.room, d.sessions, frame)
 }

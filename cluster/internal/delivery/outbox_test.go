@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // One edge reads nothing. The others still receive everything, and no sender blocks.
@@ -17,7 +17,7 @@ func TestSlowEdgeDoesNotBlockOthers(t *testing.T) {
 	o, x, e := offline(t)
 	p := &owner{partition: 1, epoch: 1}
 	update := replog.EncodeBundle(&replog.Bundle{Owner: "n", Partition: 1, Epoch: 1, Outputs: []replog.Output{
-		{ID: replog.ID{MS: 1}, Room: "r", Frame: protocol.NewFrame(make([]byte, maxEntry/2))},
+		{ID: replog.ID{MS: 1}, Room: "r", Frame: wire.NewFrame(make([]byte, maxEntry/2))},
 	}}, format.Newest)
 	const rounds = 3 * maxOutbox / (maxEntry / 2)
 	emitted := map[string]int{}
@@ -55,7 +55,7 @@ func TestLargeBundlesAreSplitAndYieldToSmallOnes(t *testing.T) {
 	o, x, edge := offline(t)
 	emit := func(p *owner, size int) {
 		o.put("e", outBundle, p, replog.EncodeBundle(&replog.Bundle{Owner: "n", Partition: p.partition, Epoch: p.epoch, Upto: replog.ID{MS: 1, Seq: 0}, Outputs: []replog.Output{
-			{ID: replog.ID{MS: 1, Seq: 0}, Room: "r", Frame: protocol.NewFrame(make([]byte, size))},
+			{ID: replog.ID{MS: 1, Seq: 0}, Room: "r", Frame: wire.NewFrame(make([]byte, size))},
 		}}, format.Newest))
 	}
 	one, two := &owner{partition: 1, epoch: 1}, &owner{partition: 2, epoch: 1}

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // An owner has to apply whatever is in its log, so the edge requests admission before it appends an item that the
@@ -45,7 +45,7 @@ func (e *Edge) admitJoin(ctx context.Context, roomID string) error {
 	case err == nil:
 		return nil
 	case e.env.Ctx.Err() != nil:
-		return &notJoinedError{protocol.CloseRestart}
+		return &notJoinedError{wire.CloseRestart}
 	default:
 		return fmt.Errorf("join room %q: %w", roomID, err)
 	}

@@ -16,9 +16,9 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/trace"
+	"github.com/weftsync/weft/internal/trace"
 )
 
 // appender appends an edge's batches to the logs. One round trip carries the ready batches of all

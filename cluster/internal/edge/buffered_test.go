@@ -10,8 +10,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // While Redis is unavailable, many sessions that are each within their own limit must not exceed
@@ -75,7 +75,7 @@ func TestStalledPartitionLeavesSpaceForOthers(t *testing.T) {
 	text := []byte(`{"type":"patch","messageId":"m","documentPatches":[{"` + strings.Repeat("k", 30_000) + `":{"_exists":true}}]}`)
 	var all sync.WaitGroup
 	defer all.Wait()
-	defer e.CloseAll(protocol.CloseRestart)
+	defer e.CloseAll(wire.CloseRestart)
 	stuck := enter("r")
 	sent := make(chan struct{})
 	all.Go(func() {
@@ -107,7 +107,7 @@ func TestManyHeavySendersGetSmallerWindows(t *testing.T) {
 	text := []byte(`{"type":"patch","messageId":"m","documentPatches":[{"` + strings.Repeat("k", 10_000) + `":{"_exists":true}}]}`)
 	var all sync.WaitGroup
 	defer all.Wait()
-	defer e.CloseAll(protocol.CloseRestart)
+	defer e.CloseAll(wire.CloseRestart)
 	for n := range sessions {
 		s, err := e.admit(fmt.Sprint("room", n), room.ConnectOptions{Client: "c", Socket: &clustertest.RecordingSocket{}, Grant: writer})
 		if err != nil {

@@ -12,13 +12,13 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // closeJoinedLocked closes the sockets of the sessions that have joined a room. Sessions that are
 // still joining have missed nothing.
-func (e *Edge) closeJoinedLocked(p *partition, name string, c protocol.Close) {
+func (e *Edge) closeJoinedLocked(p *partition, name string, c wire.Close) {
 	if r := p.rooms[name]; r != nil {
 		for _, s := range slices.Clone(r.subscribers) {
 			if s.joined {
@@ -29,7 +29,7 @@ func (e *Edge) closeJoinedLocked(p *partition, name string, c protocol.Close) {
 }
 
 // closeSockets closes the selected sockets at once.
-func (e *Edge) closeSockets(c protocol.Close, which func(*subscriber) bool) {
+func (e *Edge) closeSockets(c wire.Close, which func(*subscriber) bool) {
 	for n := range e.partitions {
 		p := &e.partitions[n]
 		p.mu.Lock()
@@ -70,7 +70,7 @@ func (e *Edge) Missed() {
 		rate := cmp.Or(e.config.DrainRate, driver.DefaultDrainRate) // their clients get no updates meanwhile
 		closed, _ := driver.CloseAtPace(e.env.Ctx, rate, len(left), func(n int) { left[n].Close(closeMissed) })
 		for _, socket := range left[closed:] { // the node is shutting down
-			socket.Close(protocol.CloseRestart)
+			socket.Close(wire.CloseRestart)
 		}
 	})
 	e.failQueries() // their replies may have been lost
@@ -89,7 +89,7 @@ func (e *Edge) failQueries() {
 }
 
 // CloseAll closes all sockets at once and refuses new ones.
-func (e *Edge) CloseAll(c protocol.Close) {
+func (e *Edge) CloseAll(c wire.Close) {
 	e.closed.Store(true)
 	e.closeSockets(c, func(*subscriber) bool { return true })
 }
@@ -97,7 +97,7 @@ func (e *Edge) CloseAll(c protocol.Close) {
 // dismissLocked closes a socket whose client should reconnect elsewhere. If the socket supports it,
 // the session stays until the client answers the close, so that messages it has just sent still
 // count.
-func (e *Edge) dismissLocked(s *subscriber, c protocol.Close) {
+func (e *Edge) dismissLocked(s *subscriber, c wire.Close) {
 	if socket, ok := s.Socket.(room.ClosesGently); ok && s.joined {
 		socket.CloseGently(c)
 		return
@@ -108,7 +108,7 @@ func (e *Edge) dismissLocked(s *subscriber, c protocol.Close) {
 // ClosePaced refuses new clients and closes the sockets of the others in random order, so that they do not all reach the
 // other nodes at once; see [Edge.closeAtRate]. Clients that are still joining end at once. A backend's sessions and
 // queries go on until [Edge.CloseAll].
-func (e *Edge) ClosePaced(ctx context.Context, c protocol.Close) {
+func (e *Edge) ClosePaced(ctx context.Context, c wire.Close) {
 	e.leaving.Store(true)
 	clients, left := e.closeSlowly(ctx, c, isClient)
 	if left > 0 {
@@ -130,7 +130,7 @@ func isClient(s *subscriber) bool { return !engine.IsBackend(s.Session) }
 // FailRequests ends the backends' sessions and queries, and refuses new ones.
 func (e *Edge) FailRequests() {
 	e.closed.Store(true)
-	e.closeSockets(protocol.CloseRestart, func(s *subscriber) bool { return !isClient(s) })
+	e.closeSockets(wire.CloseRestart, func(s *subscriber) bool { return !isClient(s) })
 	e.failQueries()
 }
 
@@ -142,13 +142,13 @@ const closeGrace = time.Second
 func (e *Edge) Refuse(are bool) { e.refusing.Store(are) }
 
 // CloseVisible closes the sockets of all but hidden sessions, gradually, until the context ends.
-func (e *Edge) CloseVisible(ctx context.Context, c protocol.Close) {
+func (e *Edge) CloseVisible(ctx context.Context, c wire.Close) {
 	e.closeSlowly(ctx, c, func(s *subscriber) bool { return !engine.IsHidden(s.Session) })
 }
 
 // closeSlowly closes the selected sockets gradually. It returns those that had joined their rooms, and how many
 // of them are left when the context ends.
-func (e *Edge) closeSlowly(ctx context.Context, c protocol.Close, which func(*subscriber) bool) (list []*subscriber, left int) {
+func (e *Edge) closeSlowly(ctx context.Context, c wire.Close, which func(*subscriber) bool) (list []*subscriber, left int) {
 	for n := range e.partitions {
 		p := &e.partitions[n]
 		p.mu.Lock()
@@ -230,7 +230,7 @@ const (
 )
 
 // closeRebalance is sent to sockets that should move to another node.
-var closeRebalance = protocol.Close{Code: protocol.CloseRestart.Code, Reason: "rebalancing connections; reconnect"}
+var closeRebalance = wire.Close{Code: wire.CloseRestart.Code, Reason: "rebalancing connections; reconnect"}
 
 // CloseSome closes up to n sockets, chosen at random.
 func (e *Edge) CloseSome(n int) {

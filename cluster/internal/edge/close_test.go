@@ -11,15 +11,15 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // closeCounter is a socket that counts how often sockets were closed.
 type closeCounter struct{ *atomic.Int64 }
 
-func (closeCounter) Send(protocol.Frame)    {}
-func (c closeCounter) Close(protocol.Close) { c.Add(1) }
+func (closeCounter) Send(wire.Frame)    {}
+func (c closeCounter) Close(wire.Close) { c.Add(1) }
 
 // A query fails if its reply may have been lost.
 func TestRequestEndsWhenAnswerIsLost(t *testing.T) {

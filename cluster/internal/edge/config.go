@@ -5,11 +5,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/trace"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/journal"
-	"github.com/weftsync/weft/room/trace"
 )
 
 // Config holds what an [Edge] needs in addition to its incarnation.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // A subscriber is in its room once the owner has answered its join. Until then its socket receives
@@ -87,7 +87,7 @@ func (s *subscriber) enterLocked() {
 
 // endLocked closes the socket or, if the session has not joined yet, makes Connect return the
 // reason. The partition must be locked.
-func (s *subscriber) endLocked(c protocol.Close) {
+func (s *subscriber) endLocked(c wire.Close) {
 	switch {
 	case s.joined:
 		s.Socket.Close(c)
@@ -110,15 +110,15 @@ func (s *subscriber) abortJoin(why error) error {
 }
 
 // refusal returns the error for a session that was not admitted to its room.
-func refusal(roomID string, c protocol.Close) error {
+func refusal(roomID string, c wire.Close) error {
 	switch {
-	case c.Code == protocol.CodePolicy:
+	case c.Code == wire.CodePolicy:
 		return fmt.Errorf("join room %q: %w", roomID, engine.Barred(c))
-	case c == protocol.CloseRoomFull:
+	case c == wire.CloseRoomFull:
 		return fmt.Errorf("join room %q: %w", roomID, room.ErrFull)
-	case c == protocol.CloseNoMemory:
+	case c == wire.CloseNoMemory:
 		return fmt.Errorf("join room %q: %w", roomID, room.ErrNoMemory)
-	case c.Code == protocol.CodeInternal:
+	case c.Code == wire.CodeInternal:
 		return fmt.Errorf("load room %q: %s", roomID, c.Reason)
 	}
 	return &notJoinedError{c}
@@ -126,12 +126,12 @@ func refusal(roomID string, c protocol.Close) error {
 
 // notJoinedError means that the session was closed before it joined its room. The client may reconnect
 // at once. If the node is shutting down, the error matches [room.ErrClosed].
-type notJoinedError struct{ close protocol.Close }
+type notJoinedError struct{ close wire.Close }
 
 func (e *notJoinedError) Error() string {
 	return "the session was closed before it joined its room: " + e.close.Reason
 }
 func (e *notJoinedError) Is(target error) bool {
-	return target == room.ErrClosed && e.close.Code == protocol.CloseRestart.Code
+	return target == room.ErrClosed && e.close.Code == wire.CloseRestart.Code
 }
-func (e *notJoinedError) CloseSocket() protocol.Close { return e.close }
+func (e *notJoinedError) CloseSocket() wire.Close { return e.close }

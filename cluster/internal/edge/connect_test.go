@@ -11,8 +11,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // Covers the ways Connect can return, and what the socket receives. After an error it receives
@@ -29,9 +29,9 @@ func TestConnectWaitsForTheRoom(t *testing.T) {
 		e.Receive(&replog.Bundle{Owner: "o.1", Partition: replog.PartitionOf("r"), Epoch: 1, Upto: replog.ID{MS: at, Seq: 0}, Outputs: outputs})
 	}
 	closed := func(code uint16, reason string) replog.Output {
-		return replog.Output{Close: &protocol.Close{Code: code, Reason: reason}}
+		return replog.Output{Close: &wire.Close{Code: code, Reason: reason}}
 	}
-	count := replog.Output{Edge: "all", Frame: protocol.ClientCount(1)}
+	count := replog.Output{Edge: "all", Frame: wire.ClientCount(1)}
 	for _, c := range []struct {
 		name   string
 		happen func(e *Edge, cancel func())
@@ -46,10 +46,10 @@ func TestConnectWaitsForTheRoom(t *testing.T) {
 			say(e, 1, count)
 			say(e, 2, replog.Output{Joined: true})
 		}},
-		{name: "full", happen: func(e *Edge, _ func()) { say(e, 2, replog.Output{Close: &protocol.CloseRoomFull}) }, is: room.ErrFull, says: `join room "r"`},
-		{name: "cannot be loaded", happen: func(e *Edge, _ func()) { say(e, 2, closed(protocol.CodeInternal, "room cannot be loaded")) }, says: `load room "r"`},
-		{name: "node dies", happen: func(e *Edge, _ func()) { e.CloseAll(protocol.CloseRestart) }, is: room.ErrClosed},
-		{name: "node drains", happen: func(e *Edge, _ func()) { e.ClosePaced(context.Background(), protocol.CloseRestart) }, is: room.ErrClosed},
+		{name: "full", happen: func(e *Edge, _ func()) { say(e, 2, replog.Output{Close: &wire.CloseRoomFull}) }, is: room.ErrFull, says: `join room "r"`},
+		{name: "cannot be loaded", happen: func(e *Edge, _ func()) { say(e, 2, closed(wire.CodeInternal, "room cannot be loaded")) }, says: `load room "r"`},
+		{name: "node dies", happen: func(e *Edge, _ func()) { e.CloseAll(wire.CloseRestart) }, is: room.ErrClosed},
+		{name: "node drains", happen: func(e *Edge, _ func()) { e.ClosePaced(context.Background(), wire.CloseRestart) }, is: room.ErrClosed},
 		{name: "something is lost", happen: func(e *Edge, _ func()) { e.Missed() }, says: "updates were missed"},
 		{name: "gives up", happen: func(_ *Edge, cancel func()) { cancel() }, is: context.Canceled},
 	} {
@@ -127,7 +127,7 @@ func TestSocketClosesArePaced(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), c.left)
 			defer cancel()
 			began := time.Now()
-			e.ClosePaced(ctx, protocol.CloseRestart)
+			e.ClosePaced(ctx, wire.CloseRestart)
 			if took := time.Since(began); took < c.minTime || took > c.maxTime {
 				t.Errorf("with %v left it took %v", c.left, took)
 			}

@@ -14,8 +14,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // lastNode are the owners of a node that is alone.
@@ -133,7 +133,7 @@ func TestLeavingEdgeServesBackendsUntilItFailsThem(t *testing.T) {
 		}
 		page, _ := join(room.NewSessionID())
 		feed, _ := join(room.NewHiddenSessionID())
-		e.ClosePaced(t.Context(), protocol.CloseRestart)
+		e.ClosePaced(t.Context(), wire.CloseRestart)
 		if len(page.Recorded()) != 1 || len(feed.Recorded()) != 0 {
 			t.Errorf("the page got %q, and the feed %q", page.Recorded(), feed.Recorded())
 		}

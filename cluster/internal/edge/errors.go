@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // Errors of [Edge.Connect] and [Edge.UrgentQuery].
@@ -29,6 +29,6 @@ func (overloaded) Error() string {
 }
 
 // CloseSocket returns the close that a socket handler sends to the client.
-func (overloaded) CloseSocket() protocol.Close {
-	return protocol.Close{Code: protocol.CodeTryLater, Reason: "server is overloaded"}
+func (overloaded) CloseSocket() wire.Close {
+	return wire.Close{Code: wire.CodeTryLater, Reason: "server is overloaded"}
 }

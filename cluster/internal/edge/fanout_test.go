@@ -5,18 +5,18 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // slow is a socket whose Send is slow.
 type slow struct{ entered, free chan struct{} }
 
-func (s *slow) Send(protocol.Frame) {
+func (s *slow) Send(wire.Frame) {
 	s.entered <- struct{}{}
 	<-s.free
 }
-func (*slow) Close(protocol.Close) {}
+func (*slow) Close(wire.Close) {}
 
 // During a broadcast to a crowded room, the edge still receives bundles for other rooms and appends
 // edits for all rooms.
@@ -36,7 +36,7 @@ func TestLargeFanoutDoesNotBlockSenders(t *testing.T) {
 	}
 	e.Receive(&enter)
 	e.Receive(&replog.Bundle{Owner: "n", Partition: partition, Epoch: 1, Outputs: []replog.Output{
-		{ID: replog.ID{MS: 2}, Room: "crowd", Frame: protocol.NewFrame([]byte("x"))},
+		{ID: replog.ID{MS: 2}, Room: "crowd", Frame: wire.NewFrame([]byte("x"))},
 	}})
 	<-s.entered
 	e.Send(partition, replog.Item{Kind: replog.ItemMessage, Room: "crowd", Session: "s1", Text: []byte("{}")})

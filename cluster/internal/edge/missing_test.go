@@ -6,8 +6,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // An edge that falls behind on large updates closes only the affected rooms.
@@ -27,7 +27,7 @@ func TestSlowEdgeMissesLargeUpdate(t *testing.T) {
 		p.mu.Unlock()
 		enter.Outputs = append(enter.Outputs, replog.Output{ID: replog.ID{MS: 1}, Room: name, To: x.Session, Joined: true})
 	}
-	missing.Outputs = []replog.Output{{ID: replog.ID{MS: 2}, Room: "large", Frame: protocol.NewFrame(make([]byte, 1<<20))}}
+	missing.Outputs = []replog.Output{{ID: replog.ID{MS: 2}, Room: "large", Frame: wire.NewFrame(make([]byte, 1<<20))}}
 	for _, b := range []*replog.Bundle{&enter, missing.Missing()} {
 		data := replog.EncodeBundle(b, format.Newest)
 		if len(data) > 1000 {

@@ -8,8 +8,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/nodeenv/envtest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/trace"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/trace"
 )
 
 // offline returns an edge that is neither connected nor started. Its incarnation ends with the test

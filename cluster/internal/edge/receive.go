@@ -6,9 +6,9 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/span"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/span"
 )
 
 const (
@@ -88,7 +88,7 @@ func (e *Edge) take(p *partition, b *replog.Bundle) {
 }
 
 // closeMissed is sent to sockets whose updates were lost in transit.
-var closeMissed = protocol.Close{Code: protocol.CodeTryLater, Reason: "updates were missed; reconnect to catch up"}
+var closeMissed = wire.Close{Code: wire.CodeTryLater, Reason: "updates were missed; reconnect to catch up"}
 
 // confirmedLocked handles an owner's confirmation of batches. It reports false if the owner expects
 // a batch that the edge no longer has.
@@ -212,7 +212,7 @@ func (e *Edge) deliverTo(s *subscriber, o *replog.Output) {
 		}
 	case s.joined && !o.Frame.IsZero():
 		s.deliver(o.Frame, true)
-		if protocol.IsAck(o.Frame) {
+		if wire.IsAck(o.Frame) {
 			s.acknowledged(o)
 		}
 		e.config.Counts.Deliveries.Add(1)
@@ -225,14 +225,14 @@ func (e *Edge) closeBuildingLocked(p *partition) {
 	for _, r := range p.rooms {
 		for _, s := range slices.Clone(r.subscribers) {
 			if s.Backlog.Building() {
-				e.closeSubscriberLocked(s, protocol.CloseRestart)
+				e.closeSubscriberLocked(s, wire.CloseRestart)
 			}
 		}
 	}
 }
 
 // closeSubscriberLocked closes a socket and removes its session.
-func (e *Edge) closeSubscriberLocked(s *subscriber, c protocol.Close) {
+func (e *Edge) closeSubscriberLocked(s *subscriber, c wire.Close) {
 	s.endLocked(c)
 	e.removeLocked(s, room.CauseOf(c))
 }

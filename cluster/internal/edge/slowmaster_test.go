@@ -17,8 +17,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 func TestSlowMasterRefusesOnlyPagesOfItsRooms(t *testing.T) {
@@ -63,7 +63,7 @@ func TestSlowMasterRefusesOnlyPagesOfItsRooms(t *testing.T) {
 				t.Errorf("a backend's session on %s: %v", master, err)
 			}
 			err := join(roomID, "")
-			var closer interface{ CloseSocket() protocol.Close }
+			var closer interface{ CloseSocket() wire.Close }
 			switch {
 			case master == quick:
 				if !errors.Is(err, context.DeadlineExceeded) {
@@ -71,7 +71,7 @@ func TestSlowMasterRefusesOnlyPagesOfItsRooms(t *testing.T) {
 				}
 			case !errors.Is(err, ErrOverloaded) || !strings.Contains(err.Error(), slow) || !errors.As(err, &closer):
 				t.Errorf("a page on the slow master: %v", err)
-			case closer.CloseSocket().Code != protocol.CodeTryLater || strings.Contains(closer.CloseSocket().Reason, slow):
+			case closer.CloseSocket().Code != wire.CodeTryLater || strings.Contains(closer.CloseSocket().Reason, slow):
 				t.Errorf("the page is told %+v", closer.CloseSocket())
 			}
 		}

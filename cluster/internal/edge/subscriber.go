@@ -14,9 +14,9 @@ import (
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/trace"
 )
 
 // subscriber is a session at its edge.
@@ -60,7 +60,7 @@ type arrival struct {
 
 // backlogEntry is a frame in a backlog, or the place of a diff that has not arrived.
 type backlogEntry struct {
-	frame protocol.Frame // zero for a place
+	frame wire.Frame // zero for a place
 	reply bool
 	diff  bool
 	kind  output.DiffKind
@@ -102,7 +102,7 @@ func (s *subscriber) LeaveFor(why room.Cause) {
 
 // deliver sends a frame, or queues it behind a pending diff. reply is true if the frame is for
 // this session alone. The partition must be locked.
-func (s *subscriber) deliver(f protocol.Frame, reply bool) {
+func (s *subscriber) deliver(f wire.Frame, reply bool) {
 	s.pass(backlogEntry{frame: f, reply: reply})
 }
 
@@ -119,7 +119,7 @@ func (s *subscriber) pass(h backlogEntry) {
 	case !s.Backlog.Building():
 		s.Send(f)
 	case !s.Queue(h, size, own):
-		s.edge.closeSubscriberLocked(s, protocol.CloseSlowConsumer)
+		s.edge.closeSubscriberLocked(s, wire.CloseSlowConsumer)
 	}
 }
 
@@ -137,7 +137,7 @@ func (s *subscriber) reserveDiff(kind output.DiffKind) {
 
 // deliverDiff puts a diff in its place, and sends the backlog up to the first diff that is still missing.
 // The partition must be locked.
-func (s *subscriber) deliverDiff(kind output.DiffKind, diff protocol.Frame) {
+func (s *subscriber) deliverDiff(kind output.DiffKind, diff wire.Frame) {
 	if s.awaited&(1<<kind) == 0 {
 		return // the previous owner already sent it, or started to
 	}
@@ -199,7 +199,7 @@ func (s *subscriber) Receive(text []byte) {
 			s.awaitDiffs()
 		}
 		if !s.admitMessage(len(text)) {
-			s.Refuse(protocol.CloseNoMemory)
+			s.Refuse(wire.CloseNoMemory)
 			return
 		}
 		s.edge.config.Counts.Received.Add(1)
@@ -213,11 +213,11 @@ func (s *subscriber) Receive(text []byte) {
 func (s *subscriber) Describe() (roomID, session, client string) { return s.Room, s.Session, s.client }
 
 // Handle accepts every message, since only the owner knows whether it fits in the room.
-func (s *subscriber) Handle(m *protocol.Message, receivedAt time.Time) bool {
-	s.presenceOnly = m.Kind == protocol.Patch && len(m.Document.Patches) == 0
-	s.acked = m.Kind == protocol.Patch && (m.HasPatches() || len(m.Correct.Patches) > 0)
-	s.wantsCorrection = m.Kind == protocol.Patch && (len(m.Correct.Patches) > 0 || m.CorrectAll || s.hasOfflineEdits)
-	s.hasOfflineEdits = m.Kind == protocol.Reconnect && len(m.Document.Patches)+len(m.Correct.Patches) > 0
+func (s *subscriber) Handle(m *wire.Message, receivedAt time.Time) bool {
+	s.presenceOnly = m.Kind == wire.Patch && len(m.Document.Patches) == 0
+	s.acked = m.Kind == wire.Patch && (m.HasPatches() || len(m.Correct.Patches) > 0)
+	s.wantsCorrection = m.Kind == wire.Patch && (len(m.Correct.Patches) > 0 || m.CorrectAll || s.hasOfflineEdits)
+	s.hasOfflineEdits = m.Kind == wire.Reconnect && len(m.Document.Patches)+len(m.Correct.Patches) > 0
 	s.receivedAt = receivedAt.Sub(s.edge.env.Start)
 	return true
 }
@@ -243,7 +243,7 @@ func (s *subscriber) SendRequest(q *request.Request) {
 }
 
 // Refuse closes the session's socket, unless the session has left.
-func (s *subscriber) Refuse(c protocol.Close) {
+func (s *subscriber) Refuse(c wire.Close) {
 	s.partition.mu.Lock()
 	defer s.partition.mu.Unlock()
 	if !s.left.Load() {

@@ -7,11 +7,11 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
@@ -25,7 +25,7 @@ func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
 	defer s.partition.mu.Unlock()
 	e.deliverTo(s, &replog.Output{Joined: true})
 	e.deliverTo(s, &replog.Output{DiffPending: true})
-	frame := protocol.NewFrame(make([]byte, 400_000))
+	frame := wire.NewFrame(make([]byte, 400_000))
 	for _, to := range []string{s.Session, "", "", s.Session} {
 		if s.left.Load() {
 			t.Fatal("closed before the second reply")
@@ -49,11 +49,11 @@ func TestDiffsMayArriveInAnyOrder(t *testing.T) {
 		e.deliverTo(s, &replog.Output{Joined: true})
 		for kind := range output.DiffKind(3) {
 			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.Session, kind), DiffPending: true})
-			e.deliverLocked(s.partition, &replog.Output{Room: "r", Frame: protocol.NewFrame([]byte{"abc"[kind]})})
+			e.deliverLocked(s.partition, &replog.Output{Room: "r", Frame: wire.NewFrame([]byte{"abc"[kind]})})
 		}
 		for _, kind := range order {
 			text := append(make([]byte, driver.DefaultMaxWaitingBytes), "ABC"[kind])
-			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.Session, kind), Late: true, Frame: protocol.NewFrame(text)})
+			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.Session, kind), Late: true, Frame: wire.NewFrame(text)})
 		}
 		s.partition.mu.Unlock()
 		got := ""

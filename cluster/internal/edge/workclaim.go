@@ -6,8 +6,8 @@ import (
 	"errors"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // ClaimWork waits until a room's owner has reserved memory for an API request; see [replog.WorkClaim]. It returns the

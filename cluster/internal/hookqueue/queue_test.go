@@ -13,9 +13,9 @@ import (
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/testutil/queuetest"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
-	"github.com/weftsync/weft/room/webhook/queuetest"
 )
 
 // owned is a partition with an owner.

@@ -16,8 +16,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room/journal"
 )
 
 // readingFeed feeds a node a reading every 100 ms. The leases start at 0 and end at the given times, in

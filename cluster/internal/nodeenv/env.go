@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/overload"
-	"github.com/weftsync/weft/room/span"
+	"github.com/weftsync/weft/internal/span"
 )
 
 // Env is the environment of one incarnation. Its fields are set before any component runs and never change.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/span"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/span"
 )
 
 // An edit's spans are individual samples of what the metrics aggregate. Each comes from the node
@@ -34,7 +34,7 @@ func (l *Env) RecordAck(ack *replog.Output, took time.Duration) {
 
 // RecordApplied records an edit that this node has just applied as the owner, given its output.
 func (l *Env) RecordApplied(o *replog.Output) {
-	if l.Spans != nil && protocol.IsAck(o.Frame) { // each edit has one ack
+	if l.Spans != nil && wire.IsAck(o.Frame) { // each edit has one ack
 		l.Record(span.Apply, o, l.Lease.Age(o.ID), 0)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // admission keeps a partition within the node's memory budget. A room has its memory reserved until

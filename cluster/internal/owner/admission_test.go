@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 const testLimit = 100 << 20
@@ -236,13 +236,13 @@ func TestRefusedRoomClosesItsSessionsAndKeepsItsItems(t *testing.T) {
 		await(a.replica, replog.Item{Kind: replog.ItemPeek, Room: "r", QueryID: 7})
 		enqueueLoad(a, "r", percent, replog.EditWaits)
 		out := a.dismiss()
-		if len(out) != 2 || out[0].To != "s" || *out[0].Close != protocol.CloseNoMemory || out[1].Reply.QueryID != 7 {
+		if len(out) != 2 || out[0].To != "s" || *out[0].Close != wire.CloseNoMemory || out[1].Reply.QueryID != 7 {
 			t.Errorf("the outputs are %+v", out)
 		}
 		if again := a.dismiss(); again != nil || a.waiting()[0].required() {
 			t.Errorf("the next outputs are %+v", again)
 		}
-		await(a.replica, replog.Item{Kind: replog.ItemDisconnect, Room: "r", Session: "other", QueryID: 8, Close: protocol.CloseRestart})
+		await(a.replica, replog.Item{Kind: replog.ItemDisconnect, Room: "r", Session: "other", QueryID: 8, Close: wire.CloseRestart})
 		if a.dismiss(); !a.waiting()[0].required() {
 			t.Error("a kick does not require the load")
 		}

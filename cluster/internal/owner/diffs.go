@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // pendingDiffs builds a partition's large diffs on other goroutines, and sends them to their edges.
@@ -69,7 +69,7 @@ func isDone(build <-chan struct{}) bool {
 }
 
 // send passes a diff that has been built to the edges of its recipients.
-func (d *pendingDiffs) send(room string, to []waiter, frame protocol.Frame) {
+func (d *pendingDiffs) send(room string, to []waiter, frame wire.Frame) {
 	if !d.env.Lease.Wait(d.ctx) {
 		return
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
@@ -47,7 +47,7 @@ func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 		}
 	}
 	reconnect := func(session string, n int) {
-		apply(replog.ItemMessage, session, fmt.Sprintf(`{"type":"reconnect","protocolVersion":%v,"lastTimestamp":0.%03d}`, protocol.Version, n))
+		apply(replog.ItemMessage, session, fmt.Sprintf(`{"type":"reconnect","protocolVersion":%v,"lastTimestamp":0.%03d}`, wire.Version, n))
 	}
 	leave := func(session string) {
 		id, b := entry(replog.ItemLeave, session, "")

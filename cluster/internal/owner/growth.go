@@ -2,8 +2,8 @@ package owner
 
 import (
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // growth is what a session has added while memory is full.
@@ -30,6 +30,6 @@ func (a *admission) limitGrowth(room, session string, bytes int) {
 	}
 	if b.Grew(&g.bytes, bytes) && !g.closed {
 		g.closed = true
-		a.config.Edge.Send(a.number, replog.Item{Kind: replog.ItemDisconnect, Room: room, Session: session, Close: protocol.CloseNoMemory})
+		a.config.Edge.Send(a.number, replog.Item{Kind: replog.ItemDisconnect, Room: room, Session: session, Close: wire.CloseNoMemory})
 	}
 }

@@ -2,7 +2,7 @@ package owner
 
 import (
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
-	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/internal/budget"
 )
 
 // loadRoom is the job for a room that is not in memory. If there is no memory for the room, it discards what it

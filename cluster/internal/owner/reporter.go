@@ -10,8 +10,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/rules"
 )
 
 // reporter notifies the application of events in a partition's rooms, through callbacks and webhooks:
@@ -57,7 +57,7 @@ func (r *reporter) report(id replog.ID, h replog.RoomEvent) {
 // violations counts the violations that the previous owner has not counted. Any goroutine may call it.
 func (r *reporter) violations(id replog.ID, room, author string, found []rules.Violation) {
 	if id.After(r.delivered) {
-		rules.Note(r.config.Rules, r.config.Journal, room, author, found)
+		driver.NoteViolations(r.config.Rules, r.config.Journal, room, author, found)
 	}
 }
 

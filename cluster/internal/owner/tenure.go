@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room/journal"
+	"github.com/weftsync/weft/internal/journal"
 )
 
 // phase is what a partition is doing. It only moves down this list, except that a failed release

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room/budget"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A victim is a room that must leave memory as soon as it can. It admits no joins or requests. Its sessions are closed, and it
@@ -125,7 +125,7 @@ func (a *admission) closeVictims() (unsaved bool) {
 		case time.Since(closedAt) >= retryInterval:
 			a.victims[name] = time.Now()
 			for session := range r.EdgeOf {
-				a.config.Edge.Send(a.number, replog.Item{Kind: replog.ItemDisconnect, Room: name, Session: session, Close: protocol.CloseNoMemory})
+				a.config.Edge.Send(a.number, replog.Item{Kind: replog.ItemDisconnect, Room: name, Session: session, Close: wire.CloseNoMemory})
 			}
 		}
 	}

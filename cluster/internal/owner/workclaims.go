@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // maxWorkClaims bounds a node's claims, each of which is for more than a megabyte.

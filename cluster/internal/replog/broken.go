@@ -4,7 +4,7 @@ import (
 	"maps"
 
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // An item that makes the engine panic leaves its room half changed. The room is rebuilt from its
@@ -134,7 +134,7 @@ func (rep *Replica) skipItem(id ID, b *Batch, it *Item, name string) (out []Outp
 		}
 		return nil
 	}
-	why := protocol.CloseInternal
+	why := wire.CloseInternal
 	out = []Output{{ID: id, Edge: b.Edge, Room: it.Room, To: it.Session, Close: &why}}
 	if it.QueryID != 0 {
 		out[0] = Output{ID: id, Edge: b.Edge, Room: it.Room, Reply: &Reply{QueryID: it.QueryID}}

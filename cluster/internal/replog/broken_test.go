@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // memoryLog is a log and its checkpoints in memory.
@@ -203,7 +203,7 @@ func TestQueries(t *testing.T) {
 		{Kind: ItemRegrant, Room: "r", Session: "a", Grant: room.Grant{Metadata: []byte(`{"n":1}`)}, QueryID: 2},
 		{Kind: ItemRegrant, Room: "r", Session: "nobody", QueryID: 3},
 		{Kind: ItemSessions, Room: "r", QueryID: 4},
-		{Kind: ItemDisconnect, Room: "r", Session: "a", Close: protocol.CloseNormal, QueryID: 5},
+		{Kind: ItemDisconnect, Room: "r", Session: "a", Close: wire.CloseNormal, QueryID: 5},
 		{Kind: ItemSessions, Room: "nowhere", QueryID: 6},
 	}})
 	f := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{})

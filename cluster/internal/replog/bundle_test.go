@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 func someBundle() Bundle {
@@ -17,15 +17,15 @@ func someBundle() Bundle {
 		Owner: "n.1", Partition: 270, Epoch: 1 << 50, Upto: ID{1 << 41, 7}, Confirmed: math.MaxUint64, Expected: 3,
 		Outputs: []Output{
 			{ID: ID{1, 2}, Room: "日本", To: "s", Joined: true, timestamp: 5},
-			{ID: ID{1, 2}, Room: "r", Except: "s", Frame: protocol.NewFrame([]byte(`{"type":"patch"}`)), timestamp: 6, Edit: true},
-			{ID: ID{1, 3}, Room: "r", Frame: protocol.NewFrame([]byte(`{}`)).AsSoft()},
-			{ID: ID{1, 3}, Room: "r", To: "s", Close: &protocol.Close{Code: 1008, Reason: "no"}},
+			{ID: ID{1, 2}, Room: "r", Except: "s", Frame: wire.NewFrame([]byte(`{"type":"patch"}`)), timestamp: 6, Edit: true},
+			{ID: ID{1, 3}, Room: "r", Frame: wire.NewFrame([]byte(`{}`)).AsSoft()},
+			{ID: ID{1, 3}, Room: "r", To: "s", Close: &wire.Close{Code: 1008, Reason: "no"}},
 			{ID: ID{1, 3}, Room: "r", To: "s", Grant: &room.Grant{Permission: room.ReadOnly, Role: "teacher", Metadata: json.RawMessage(`{"a":1}`)}},
 			{ID: ID{1, 4}, Room: "r", Reply: &Reply{QueryID: 9, Found: true, Sessions: []room.SessionInfo{{ID: "s", Client: "c", Permission: room.ReadWrite, Role: "student", Metadata: json.RawMessage(`1`)}}}},
 			{ID: ID{1, 4}, Room: "r", Reply: &Reply{QueryID: 10}},
 			{ID: ID{1, 5}, Room: "r", To: "s", DiffPending: true},
 			{ID: ID{1, 5}, Room: "r", skipped: true, skippedFrom: 6, timestamp: 1 << 50},
-			{Room: "r", To: "s", Late: true, Frame: protocol.NewFrame([]byte(`{}`))},
+			{Room: "r", To: "s", Late: true, Frame: wire.NewFrame([]byte(`{}`))},
 		},
 	}
 }

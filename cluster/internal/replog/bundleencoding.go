@@ -7,8 +7,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // Flags for the fields that are set in an output.
@@ -175,7 +175,7 @@ func (r *Reader) output(version int) (o Output) {
 		o.Except = string(r.Text())
 	}
 	if has&outFrame != 0 {
-		o.Frame = protocol.NewFrame(r.Text())
+		o.Frame = wire.NewFrame(r.Text())
 		if has&outSoft != 0 {
 			o.Frame = o.Frame.AsSoft()
 		}

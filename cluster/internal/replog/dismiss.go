@@ -2,7 +2,7 @@ package replog
 
 import (
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Dismissal is the result of [Replica.Dismiss].
@@ -35,7 +35,7 @@ func (rep *Replica) Dismiss(name string) (d Dismissal) {
 		case (it.Kind == ItemJoin || it.Kind == ItemMessage) && !closed[it.Session]:
 			closed[it.Session] = true
 			o.To = it.Session
-			o.Close = new(protocol.CloseNoMemory)
+			o.Close = new(wire.CloseNoMemory)
 			d.Outputs = append(d.Outputs, o)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Batches, bundles and checkpoints are sequences of bytes, unsigned varints and texts. A text is a varint with its length,
@@ -109,10 +109,10 @@ func appendID(b []byte, id ID) []byte {
 
 func (r *Reader) id() ID { return ID{r.Uint(), r.Uint()} }
 
-func appendClose(b []byte, c protocol.Close) []byte {
+func appendClose(b []byte, c wire.Close) []byte {
 	return AppendText(binary.AppendUvarint(b, uint64(c.Code)), c.Reason)
 }
 
-func (r *Reader) close() protocol.Close {
-	return protocol.Close{Code: uint16(r.Uint()), Reason: string(r.Text())}
+func (r *Reader) close() wire.Close {
+	return wire.Close{Code: uint16(r.Uint()), Reason: string(r.Text())}
 }

@@ -1,8 +1,8 @@
 package replog
 
 import (
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // ItemKind is the type of an [Item]. The numbers are stored in the log.
@@ -53,7 +53,7 @@ type Item struct {
 	// for a grant that was logged in a version without roles.
 	PendingRole string
 	Text        []byte
-	Close       protocol.Close
+	Close       wire.Close
 	// QueryID is the edge's number for a query that awaits a [Reply], or 0 if none is wanted.
 	QueryID uint64
 

@@ -2,9 +2,9 @@ package replog
 
 import (
 	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/span"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/span"
 )
 
 // Output is a result of one log entry that the owner sends to one edge.
@@ -20,12 +20,12 @@ type Output struct {
 	Except string
 
 	// Frame is a message for the sessions' sockets.
-	Frame protocol.Frame
+	Frame wire.Frame
 	// Diff is a large message that has yet to be built, such as the part of the document that a joining client lacks.
 	// The owner replaces it by DiffPending.
 	Diff *output.Diff
 	// Close ends the session.
-	Close *protocol.Close
+	Close *wire.Close
 	// Grant is what the session may do from here on.
 	Grant *room.Grant
 	// Reply answers a query from the edge, and is not for a session.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // takeAll processes a bundle at an edge that has all the addressed sessions. It returns the outputs
@@ -37,7 +37,7 @@ func bundleOf(epoch uint64, outputs ...string) *Bundle {
 		if strings.HasSuffix(text, "+") {
 			o.To, o.Joined = "s", true
 		} else {
-			o.Frame = protocol.NewFrame([]byte(`{}`))
+			o.Frame = wire.NewFrame([]byte(`{}`))
 		}
 		if _, err := fmt.Sscan(strings.TrimSuffix(text, "+"), &o.ID.MS, &o.Room, &o.timestamp); err != nil {
 			panic(err)
@@ -93,7 +93,7 @@ func TestJoinOfAnEmptiedRoomIsNoGap(t *testing.T) {
 func TestFailedLoadIsNoRollback(t *testing.T) {
 	var r Receiver
 	takeAll(&r, bundleOf(1, "1 r 3+"))
-	why := protocol.CloseInternal
+	why := wire.CloseInternal
 	b := &Bundle{Epoch: 1, Outputs: []Output{{ID: ID{MS: 3}, Room: "r", To: "s", Close: &why}}}
 	if delivered, lost := takeAll(&r, b); !reflect.DeepEqual(delivered, b.Outputs) || lost != 0 {
 		t.Error(delivered, lost)

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // Replica is the state that a partition's owner computes: the rooms as a pure function of their
@@ -34,7 +34,7 @@ type Replica struct {
 
 	config ReplicaConfig
 	source source
-	parser *protocol.Parser
+	parser *wire.Parser
 	// longText is the length above which a text is applied on another goroutine; see [Work].
 	longText int
 
@@ -64,7 +64,7 @@ type Replica struct {
 
 // noLimits configures the parser for messages that edges have already accepted, since buffer length
 // is checked there. The value is JavaScript's largest safe integer.
-var noLimits = protocol.Limits{MaxBufferLength: min(math.MaxInt, 1<<53-1)}
+var noLimits = wire.Limits{MaxBufferLength: min(math.MaxInt, 1<<53-1)}
 
 // NewReplica returns the replica of a partition as of a checkpoint.
 func NewReplica(base PartitionCheckpoint, s source, c ReplicaConfig) *Replica {
@@ -76,7 +76,7 @@ func NewReplica(base PartitionCheckpoint, s source, c ReplicaConfig) *Replica {
 		Lost:             base.Lost,
 		config:           c,
 		source:           s,
-		parser:           protocol.NewParser(noLimits),
+		parser:           wire.NewParser(noLimits),
 		longText:         longText,
 		startPosition:    base.Position,
 		lastLossCompared: base.Lost,
@@ -183,7 +183,7 @@ func (rep *Replica) refuse(id ID, b *Batch, it *Item) []Output {
 	case it.QueryID != 0:
 		return []Output{{ID: id, Edge: b.Edge, Room: it.Room, Reply: &Reply{QueryID: it.QueryID, Answer: []byte(NotLoaded)}}}
 	}
-	why := protocol.Close{Code: protocol.CodeInternal, Reason: "room cannot be loaded"}
+	why := wire.Close{Code: wire.CodeInternal, Reason: "room cannot be loaded"}
 	return []Output{{ID: id, Edge: b.Edge, Room: it.Room, To: it.Session, Close: &why}}
 }
 

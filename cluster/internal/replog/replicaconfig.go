@@ -2,7 +2,7 @@ package replog
 
 import (
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 // ReplicaConfig connects a [Replica] to its owner. Every field may be zero.

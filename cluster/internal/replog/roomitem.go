@@ -8,8 +8,8 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // applyItem turns an item of the entry id into events for the room's engine, and returns their outputs.
@@ -64,7 +64,7 @@ func (r *RoomReplica) applyItem(rep *Replica, id ID, b *Batch, it *Item) []Outpu
 		if !known {
 			// The session was removed by a node that declared its edge dead. The client will
 			// reconnect.
-			why := protocol.CloseRestart
+			why := wire.CloseRestart
 			return []Output{r.close(id, b.Edge, it.Session, &why)}
 		}
 		return r.receive(rep, id, b.Edge, it, &e)
@@ -96,11 +96,11 @@ func (r *RoomReplica) disconnect(rep *Replica, id ID, it *Item) []Output {
 func (r *RoomReplica) receive(rep *Replica, id ID, edge string, it *Item, e *engine.Event) []Output {
 	text, ok := rep.textOf(edge, it)
 	if !ok {
-		return r.expel(rep, id, it.Session, protocol.CloseRestart, "")
+		return r.expel(rep, id, it.Session, wire.CloseRestart, "")
 	}
 	defer rep.parser.Done()
 	m, err := rep.parser.Parse(text)
-	if violation, ok := errors.AsType[*protocol.Violation](err); ok {
+	if violation, ok := errors.AsType[*wire.Violation](err); ok {
 		return r.expel(rep, id, it.Session, violation.Close(), room.CauseRefused)
 	}
 	e.Kind = engine.Received
@@ -129,7 +129,7 @@ func (r *RoomReplica) join(rep *Replica, id ID, edge string, e engine.Event) []O
 }
 
 // expel closes a session and removes it from the room.
-func (r *RoomReplica) expel(rep *Replica, id ID, session string, why protocol.Close, cause room.Cause) []Output {
+func (r *RoomReplica) expel(rep *Replica, id ID, session string, why wire.Close, cause room.Cause) []Output {
 	out := []Output{r.close(id, r.EdgeOf[session], session, &why)}
 	r.untrack(session)
 	return append(out, r.applyEvent(rep, id, engine.Event{Kind: engine.Leave, Session: session, Cause: cause})...)
@@ -146,7 +146,7 @@ func (r *RoomReplica) edgeGone(rep *Replica, id ID, edge string) []Output {
 	slices.Sort(gone)
 	var out []Output
 	for _, session := range gone {
-		out = append(out, r.expel(rep, id, session, protocol.CloseRestart, room.CauseNodeDied)...)
+		out = append(out, r.expel(rep, id, session, wire.CloseRestart, room.CauseNodeDied)...)
 	}
 	return out
 }

@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // applyEvent passes one event to the engine. It addresses each effect to the edges of its sessions, and reports the event
@@ -83,7 +83,7 @@ func (r *RoomReplica) reply(id ID, edge string, to *Reply) Output {
 }
 
 // close returns the output that closes a session's socket.
-func (r *RoomReplica) close(id ID, edge, session string, why *protocol.Close) Output {
+func (r *RoomReplica) close(id ID, edge, session string, why *wire.Close) Output {
 	return Output{ID: id, Edge: edge, Room: r.name, To: session, Close: why, timestamp: r.timestamp()}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -20,7 +21,7 @@ func (c *roomCheck) replay(final Final, pending []*frame) {
 		Kind: engine.Join, Session: "s", Client: "c",
 		Grant: room.Grant{Permission: room.ReadWrite},
 	})
-	parser := protocol.NewParser(protocol.Limits{})
+	parser := wire.NewParser(protocol.Limits{})
 	for _, t := range c.timestamps(final.Timestamp) {
 		message, err := parser.Parse(fmt.Appendf(nil, `{"type":"patch","messageId":"m","documentPatches":%s}`, c.at[t].text))
 		if err != nil {

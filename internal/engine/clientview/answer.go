@@ -5,7 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A client answers a resync with every field that it has been sent, or has got an ack for, since the loss. It does
@@ -14,7 +14,7 @@ import (
 // ForgetRefused returns a correction that also keeps the refused fields that the room lacks out of later answers.
 // Only a deletion does that. The whole component follows in the same message, so the client never shows the deletion.
 func (v *View) ForgetRefused(w *patch.Write, patches []document.Parts) []document.Parts {
-	if v == nil || !v.room.CleanAnswers || v.room.Rules == nil || w.Kind != protocol.Patch {
+	if v == nil || !v.room.CleanAnswers || v.room.Rules == nil || w.Kind != wire.Patch {
 		return patches
 	}
 	d, refused := v.room.doc, w.CorrectFields
@@ -23,7 +23,7 @@ func (v *View) ForgetRefused(w *patch.Write, patches []document.Parts) []documen
 	}
 	var missing map[string]bool
 	for _, p := range refused {
-		unset := func(f protocol.Field) bool { return !patch.IsVersion(f) && d.Value(d.Live(p.Key), f.Name).IsZero() }
+		unset := func(f wire.Field) bool { return !patch.IsVersion(f) && d.Value(d.Live(p.Key), f.Name).IsZero() }
 		if !unset(patch.ExistsTrue) && slices.ContainsFunc(p.Fields, unset) {
 			missing = patch.With(missing, p.Key)
 		}
@@ -42,18 +42,18 @@ func (v *View) ForgetRefused(w *patch.Write, patches []document.Parts) []documen
 
 // findIgnored finds the fields of an entry in an answer to a resync that were corrected recently. The client has
 // ignored those corrections if its answer was not yet acknowledged, so they are echoed.
-func (v *View) findIgnored(p *protocol.ComponentPatch) {
+func (v *View) findIgnored(p *wire.ComponentPatch) {
 	sent, c := v.inFlight.sent, v.room.doc.Live(p.Key)
 	if sent == nil || c == nil {
 		return
 	}
-	var fields []protocol.Field
+	var fields []wire.Field
 	for _, f := range p.Fields {
 		if patch.IsVersion(f) && !v.room.doc.Value(c, f.Name).EqualInJS(f.Value) {
 			return // the client has migrated the component, so the room's values do not fit
 		}
 		if !patch.IsExists(f) && max(sent[patch.Hash(p.Key, nil)], sent[patch.Hash(p.Key, f.Name)]) > 0 {
-			fields = append(fields, protocol.Field{Name: f.Name})
+			fields = append(fields, wire.Field{Name: f.Name})
 		}
 	}
 	v.room.echoes = patch.AppendUpdate(v.room.echoes, p.Key, fields)
@@ -61,12 +61,12 @@ func (v *View) findIgnored(p *protocol.ComponentPatch) {
 
 // TookLost notes the lost state that an answer has supplied. If that state has migrated a component, the room's values fit
 // the client now, so the ignored fields can be echoed after all.
-func (v *View) TookLost(lost protocol.ComponentPatches) {
+func (v *View) TookLost(lost wire.ComponentPatches) {
 	if v == nil || !v.room.CleanAnswers {
 		return
 	}
 	for _, p := range lost {
-		if p.Exists == protocol.Updates && slices.ContainsFunc(p.Fields, patch.IsVersion) {
+		if p.Exists == wire.Updates && slices.ContainsFunc(p.Fields, patch.IsVersion) {
 			v.findIgnored(&p)
 		}
 	}
@@ -74,20 +74,20 @@ func (v *View) TookLost(lost protocol.ComponentPatches) {
 
 // findIgnoredLinks finds the links in an answer whose entities came back in the client's diff. The client has ignored
 // those links in the diff, so they are echoed.
-func (v *View) findIgnoredLinks(answer *protocol.List) {
+func (v *View) findIgnoredLinks(answer *wire.List) {
 	if !v.room.CleanAnswers || !(v.agreed > 0) || v.session.InlineDiffsLeft() <= 0 {
 		return
 	}
 	regained := createdAfter(v.room.doc.Components(), v.agreed)
 	for _, p := range patch.Entries(answer) {
-		if entity, _ := patch.EntityOf(string(p.Key)); p.Exists == protocol.Creates {
+		if entity, _ := patch.EntityOf(string(p.Key)); p.Exists == wire.Creates {
 			delete(regained, entity)
 		}
 	}
 	if len(regained) == 0 {
 		return
 	}
-	other := func(f protocol.Field) bool { return !linksToAny(f, regained) }
+	other := func(f wire.Field) bool { return !linksToAny(f, regained) }
 	for _, p := range patch.Entries(answer) {
 		v.room.echoes = patch.AppendUpdate(v.room.echoes, p.Key, slices.DeleteFunc(slices.Clone(p.Fields), other))
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // selecting is a session that has the entity "held" selected.
@@ -35,7 +35,7 @@ func TestExtraPatchesAfterACommit(t *testing.T) {
 		{nil, `{"a/b":{"_exists":false}}`, `{"a/b":{"_exists":false}}`},
 		{nil, `{"a/b":{"_exists":true}}`, `{"arrow/b":{"to":"a"}}`},
 	} {
-		w := &patch.Write{Message: &protocol.Message{Document: *enginetest.Patches(t, step.write)}, Origin: patch.Backend}
+		w := &patch.Write{Message: &wire.Message{Document: *enginetest.Patches(t, step.write)}, Origin: patch.Backend}
 		if r.Begin(Settings{Now: 1}); step.writer != nil {
 			w.Origin = patch.Edit
 		}
@@ -51,8 +51,8 @@ func TestExtraPatchesAfterACommit(t *testing.T) {
 
 func TestDeletionWaitsForTheSelection(t *testing.T) {
 	v := NewRoom(document.New()).Join(selecting{}, true)
-	w := &patch.Write{Message: &protocol.Message{Presence: *enginetest.Patches(t, `{"held/held":{"_exists":false}}`)}}
+	w := &patch.Write{Message: &wire.Message{Presence: *enginetest.Patches(t, `{"held/held":{"_exists":false}}`)}}
 	sent := v.Amend(w, &w.Correct, document.Parts{document.Missing(`"held/b"`), document.Missing(`"free/b"`)})
 	enginetest.Compare(t, "at once", string(sent[0].AppendJSON(nil)), `{"free/b":{"_exists":false}}`)
-	enginetest.Compare(t, "later", v.Receive(w), protocol.ComponentPatches{patch.Deletion(`"held/b"`)})
+	enginetest.Compare(t, "later", v.Receive(w), wire.ComponentPatches{patch.Deletion(`"held/b"`)})
 }

@@ -7,9 +7,9 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A client that is sent the deletion of a shape goes on resolving links to the shape, while the deleter and new clients
@@ -32,7 +32,7 @@ func (r *Room) unmarkDangling(w *patch.Write) {
 		for _, link := range r.Rules.Follows {
 			if f := patch.FieldIn(p.Fields, link.Quoted); f != nil && link.In(p.Key) && bytes.HasPrefix(f.Value, []byte(danglingMark)) {
 				f.Value = append([]byte{'"'}, f.Value[len(danglingMark):]...)
-				w.CorrectFields = patch.AppendUpdate(w.CorrectFields, p.Key, []protocol.Field{{Name: link.Quoted}})
+				w.CorrectFields = patch.AppendUpdate(w.CorrectFields, p.Key, []wire.Field{{Name: link.Quoted}})
 			}
 		}
 	}
@@ -46,7 +46,7 @@ func (r *Room) findDangling(w *patch.Write) {
 		return
 	}
 	for _, p := range patch.Entries(&w.Document) {
-		if p.Exists == protocol.Deletes {
+		if p.Exists == wire.Deletes {
 			r.dangling = patch.WithEntity(r.dangling, string(p.Key))
 		}
 		for i := range follows {

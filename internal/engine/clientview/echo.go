@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A client buffers an edit for up to a second, or for as long as its tab is hidden. If another value for the same
@@ -124,7 +124,7 @@ func (v *View) findConcurrent(w *patch.Write) {
 	for _, p := range patch.Entries(&w.Document) {
 		c, fields := r.doc.Get(p.Key), p.Fields
 		if !concurrent(c, p.Key, nil) {
-			fields = slices.DeleteFunc(slices.Clone(fields), func(field protocol.Field) bool { return !concurrent(c, p.Key, field.Name) })
+			fields = slices.DeleteFunc(slices.Clone(fields), func(field wire.Field) bool { return !concurrent(c, p.Key, field.Name) })
 		}
 		r.echoes = patch.AppendUpdate(r.echoes, p.Key, fields)
 	}
@@ -140,10 +140,10 @@ func (v *View) findUnchanged(w *patch.Write) {
 			c := d.Live(p.Key)
 			onItsWay = c != nil && c.CreatedAfter(float64(f.flushedUpto))
 		}
-		if !onItsWay || p.Exists != protocol.Updates {
+		if !onItsWay || p.Exists != wire.Updates {
 			continue
 		}
-		differs := func(field protocol.Field) bool { return !d.Value(d.Live(p.Key), field.Name).EqualInJS(field.Value) }
+		differs := func(field wire.Field) bool { return !d.Value(d.Live(p.Key), field.Name).EqualInJS(field.Value) }
 		v.room.echoes = patch.AppendUpdate(v.room.echoes, p.Key, slices.DeleteFunc(slices.Clone(p.Fields), differs))
 	}
 }
@@ -154,7 +154,7 @@ func (v *View) dropEchoesOfWhole(parts document.Parts) {
 	for _, c := range parts {
 		whole[c.Key] = c.IsWhole()
 	}
-	v.room.echoes = slices.DeleteFunc(v.room.echoes, func(p protocol.ComponentPatch) bool { return whole[string(p.Key)] })
+	v.room.echoes = slices.DeleteFunc(v.room.echoes, func(p wire.ComponentPatch) bool { return whole[string(p.Key)] })
 }
 
 // isBuffered reports whether a message id has the form CLIENT-NUMBER, as the published client's buffered patches do.
@@ -167,7 +167,7 @@ func (v *View) isBuffered(messageID []byte) bool {
 // echo returns the current values of the concurrent fields, except for components that are corrected anyway.
 func (v *View) echo(w *patch.Write) document.Parts {
 	corrected := patch.Keys(&w.Correct)
-	echoes := slices.DeleteFunc(v.room.echoes, func(p protocol.ComponentPatch) bool { return corrected[string(p.Key)] })
+	echoes := slices.DeleteFunc(v.room.echoes, func(p wire.ComponentPatch) bool { return corrected[string(p.Key)] })
 	parts := document.Named(v.room.doc, patch.ListOf(echoes), false)
 	if parts == nil || parts.Size() > min(maxEcho, maxEchoExcess+2*len(w.Document.Raw)) {
 		return nil

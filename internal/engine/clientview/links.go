@@ -6,7 +6,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A client resolves a link only when the link arrives. While the linked entity is missing, the client holds null, and
@@ -22,7 +22,7 @@ func linksTo(d *document.Document, entities map[string]bool, upto int64) documen
 // out: they are many, and nothing links to them yet.
 func (r *Room) findRevived(w *patch.Write, writer *View) {
 	for _, p := range patch.Entries(&w.Document) {
-		if p.Exists != protocol.Creates {
+		if p.Exists != wire.Creates {
 			continue
 		}
 		switch c := r.doc.Get(p.Key); {
@@ -54,7 +54,7 @@ func (r *Room) resendLinks(writer *View) FollowUp {
 }
 
 // refusedDeletions returns the entities that the refused entries may have deleted in the client, but that still exist.
-func refusedDeletions(d *document.Document, refused *protocol.List) (entities map[string]bool) {
+func refusedDeletions(d *document.Document, refused *wire.List) (entities map[string]bool) {
 	for _, p := range patch.Entries(refused) {
 		if (len(p.Fields) == 0 || slices.ContainsFunc(p.Fields, patch.IsExists)) && d.Live(p.Key) != nil {
 			entities = patch.WithEntity(entities, string(p.Key))
@@ -76,12 +76,12 @@ func AppendLinks(b []byte, components document.Components, since float64) []byte
 			delete(revived, entity) // the entity has only gained a component
 		}
 	}
-	var entries protocol.ComponentPatches
+	var entries wire.ComponentPatches
 	for c := range components.All() {
-		var fields []protocol.Field
+		var fields []wire.Field
 		for f := range c.Values() {
 			if entity, _ := f.Value.Link(); revived[entity] && float64(f.Timestamp) <= since {
-				fields = append(fields, protocol.Field{Name: []byte(f.Name), Value: []byte(f.Value.Raw())})
+				fields = append(fields, wire.Field{Name: []byte(f.Name), Value: []byte(f.Value.Raw())})
 			}
 		}
 		if fields != nil {
@@ -101,13 +101,13 @@ func (v *View) deferOfflineLinks(w *patch.Write) {
 	if len(w.Document.Patches) == 0 || !(w.Since > 0) || v.session.InlineDiffsLeft() <= 0 {
 		return
 	}
-	var linking protocol.ComponentPatches
+	var linking wire.ComponentPatches
 	created := createdAfter(v.room.doc.Components(), w.Since)
 	for _, p := range patch.Entries(&w.Document) {
-		if p.Exists == protocol.Updates && v.room.doc.Get(p.Key) == nil {
+		if p.Exists == wire.Updates && v.room.doc.Get(p.Key) == nil {
 			continue // it would be sent as a deletion, although the client's answer to a resync may bring it back
 		}
-		if slices.ContainsFunc(p.Fields, func(f protocol.Field) bool { return linksToAny(f, created) }) {
+		if slices.ContainsFunc(p.Fields, func(f wire.Field) bool { return linksToAny(f, created) }) {
 			linking = append(linking, *p)
 		}
 	}
@@ -115,7 +115,7 @@ func (v *View) deferOfflineLinks(w *patch.Write) {
 }
 
 // linksToAny reports whether a field is a link to any of the entities.
-func linksToAny(f protocol.Field, entities map[string]bool) bool {
+func linksToAny(f wire.Field, entities map[string]bool) bool {
 	return len(f.Value) <= value.MaxLink && entities[patch.EntityIn(string(f.Value))]
 }
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // The editor recomputes some numbers of an arrow whenever the arrow changes, even through a correction. If the client
@@ -26,10 +26,10 @@ type repetition struct {
 
 // countRejected notes a refused entry, and returns how often in a row the client has sent it. It returns 0 for an
 // entry that cannot be part of a loop.
-func (v *View) countRejected(p *protocol.ComponentPatch) int {
+func (v *View) countRejected(p *wire.ComponentPatch) int {
 	entity, _ := patch.EntityOf(string(p.Key))
 	follows := func(link rules.FieldRef) bool { return v.room.doc.Live([]byte(entity+link.Suffix)) != nil }
-	if p.Exists != protocol.Updates || !slices.ContainsFunc(v.room.follows(), follows) {
+	if p.Exists != wire.Updates || !slices.ContainsFunc(v.room.follows(), follows) {
 		return 0
 	}
 	now := repetition{times: 1, at: v.room.Now}
@@ -53,6 +53,6 @@ func (v *View) countRejected(p *protocol.ComponentPatch) int {
 // dropLoops removes the entries of a loop from a reader's patch, so that they are not corrected.
 func (v *View) dropLoops(w *patch.Write) {
 	if v.room.follows() != nil && len(w.Document.Patches) > 0 {
-		patch.Omit(&w.Document, func(p protocol.ComponentPatch) bool { return v.Loops(&p) })
+		patch.Omit(&w.Document, func(p wire.ComponentPatch) bool { return v.Loops(&p) })
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // pending is the corrections that wait for a client's first patch after a reconnect. Until that patch, the client
@@ -40,7 +40,7 @@ func (p *pending) updatesSingleton(key string) bool {
 }
 
 // add adds the components that the entries name, or all components.
-func (p *pending) add(entries protocol.ComponentPatches, all bool) {
+func (p *pending) add(entries wire.ComponentPatches, all bool) {
 	keys, size := slices.Clone(p.keys), 0
 	for _, entry := range entries {
 		keys = append(keys, string(entry.Key))
@@ -62,12 +62,12 @@ func (p *pending) flushInto(d *document.Document, w *patch.Write) {
 	w.CorrectFields = append(w.CorrectFields, d.LinksTo(p.relinked, d.Timestamp())...)
 	corrected := patch.Keys(&w.Correct)
 	if w.From(patch.Reader) {
-		corrected = patch.Keys(&protocol.List{Patches: slices.Concat(w.Correct.Patches, w.Document.Patches)})
+		corrected = patch.Keys(&wire.List{Patches: slices.Concat(w.Correct.Patches, w.Document.Patches)})
 	}
-	var whole protocol.ComponentPatches
+	var whole wire.ComponentPatches
 	for _, key := range p.keys {
 		if !corrected[key] {
-			whole = append(whole, protocol.ComponentPatch{Key: []byte(key)})
+			whole = append(whole, wire.ComponentPatch{Key: []byte(key)})
 		}
 	}
 	if whole != nil || len(p.keys) == 0 { // otherwise the patch repeats all offline edits, and its own corrections cover them
@@ -79,7 +79,7 @@ func (p *pending) flushInto(d *document.Document, w *patch.Write) {
 
 // noteOffline notes the edits of a reconnect, including those that its node has left out already.
 // A creation may be the undo of a deletion that the client never sent.
-func (p *pending) noteOffline(l *protocol.List) {
+func (p *pending) noteOffline(l *wire.List) {
 	if p.offline, p.ignored, p.replaced, p.relinked = patch.Keys(l), nil, nil, nil; p.offline != nil {
 		p.ignored = map[uint64]bool{}
 	}
@@ -91,7 +91,7 @@ func (p *pending) noteOffline(l *protocol.List) {
 				p.ignored[patch.Hash(entry.Key, f.Name)] = true
 			}
 		}
-		if entry.Exists == protocol.Creates {
+		if entry.Exists == wire.Creates {
 			p.relinked = patch.WithEntity(p.relinked, string(entry.Key))
 		}
 	}
@@ -113,12 +113,12 @@ func (v *View) deferCorrections(w *patch.Write) {
 		entries = append(entries, slices.Concat(w.Document.Patches...)...)
 	}
 	if w.From(patch.Answer) {
-		entries = slices.DeleteFunc(entries, func(p protocol.ComponentPatch) bool { return !v.pending.offline[string(p.Key)] })
+		entries = slices.DeleteFunc(entries, func(p wire.ComponentPatch) bool { return !v.pending.offline[string(p.Key)] })
 	}
 	v.pending.add(entries, w.CorrectAll)
 	for _, p := range entries {
 		c := d.Live(p.Key)
-		unset := func(f protocol.Field) bool { return !patch.IsVersion(f) && d.Value(c, f.Name).IsZero() }
+		unset := func(f wire.Field) bool { return !patch.IsVersion(f) && d.Value(c, f.Name).IsZero() }
 		if v.pending.offline[string(p.Key)] && (c == nil || slices.ContainsFunc(p.Fields, unset)) {
 			v.pending.replaced = patch.With(v.pending.replaced, p.Key)
 		}
@@ -128,12 +128,12 @@ func (v *View) deferCorrections(w *patch.Write) {
 // deferAnswered has the whole components that correct an answer sent again later, if they have offline edits. Until then, a
 // component that the client has only updated is sent as an update, or the client would reset the fields that it ignores.
 func (p *pending) deferAnswered(parts document.Parts) {
-	var later protocol.ComponentPatches
+	var later wire.ComponentPatches
 	for i, c := range parts {
 		if !p.offline[c.Key] || !c.IsWhole() {
 			continue
 		}
-		if later = append(later, protocol.ComponentPatch{Key: []byte(c.Key)}); !p.replaced[c.Key] {
+		if later = append(later, wire.ComponentPatch{Key: []byte(c.Key)}); !p.replaced[c.Key] {
 			parts[i], p.replaced = c.AsUpdate(), patch.With(p.replaced, []byte(c.Key))
 		}
 	}
@@ -180,7 +180,7 @@ func (v *View) reminder() (parts document.Parts, whole map[string]bool) {
 // the rest were a whole component. A component that may need migrating follows whole after the next patch, and so does
 // a singleton, whose edit a client that has stored its deletion forgets.
 func (v *View) findRecreated(w *patch.Write) {
-	var recreated protocol.ComponentPatches
+	var recreated wire.ComponentPatches
 	for _, p := range patch.Entries(&w.Document) {
 		c := v.room.doc.Live(p.Key)
 		if c == nil && patch.IsSingleton(p.Key) && !v.pending.replaced[string(p.Key)] { // the client's own update creates it again
@@ -189,7 +189,7 @@ func (v *View) findRecreated(w *patch.Write) {
 				v.pending.replaced = patch.With(v.pending.replaced, p.Key)
 			}
 		}
-		if c == nil || p.Exists != protocol.Updates || !(float64(v.room.doc.WrittenAt(c, patch.ExistsTrue.Name)) > w.Since) {
+		if c == nil || p.Exists != wire.Updates || !(float64(v.room.doc.WrittenAt(c, patch.ExistsTrue.Name)) > w.Since) {
 			continue
 		}
 		if v.room.asUpdates = patch.With(v.room.asUpdates, p.Key); v.room.isForPages(c) || patch.IsSingleton(p.Key) {
@@ -205,12 +205,12 @@ func (v *View) MissingParents() document.Parts {
 	if v == nil || v.room.Rules == nil || !v.room.CleanAnswers {
 		return nil
 	}
-	var entries protocol.ComponentPatches
+	var entries wire.ComponentPatches
 	for _, key := range patch.SortedKeys(v.room.asUpdates) {
 		c := v.room.doc.Live([]byte(key))
 		for i := range v.room.Rules.Trees {
 			if names := v.room.Rules.Trees[i].Quoted(); c != nil && strings.HasSuffix(key, names.Suffix) && v.room.doc.Value(c, names.Parent).IsZero() {
-				entries = patch.AppendUpdate(entries, []byte(key), []protocol.Field{{Name: names.Parent, Value: []byte("null")}})
+				entries = patch.AppendUpdate(entries, []byte(key), []wire.Field{{Name: names.Parent, Value: []byte("null")}})
 			}
 		}
 	}
@@ -229,11 +229,11 @@ func dropStaleDeltas(d *document.Document, w *patch.Write) (dropped bool) {
 	before := len(w.CorrectFields)
 	for _, p := range patch.Entries(l) {
 		c := d.Live(p.Key)
-		if c == nil || p.Exists != protocol.Updates {
+		if c == nil || p.Exists != wire.Updates {
 			continue
 		}
-		var fields []protocol.Field
-		p.Fields = slices.DeleteFunc(p.Fields, func(f protocol.Field) bool {
+		var fields []wire.Field
+		p.Fields = slices.DeleteFunc(p.Fields, func(f wire.Field) bool {
 			stale := f.Delta != nil && !d.Value(c, f.Name).Accepts(f.Delta, value.MaxUnwritten)
 			if stale {
 				fields = append(fields, f)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A client treats a component that arrives whole as a new component. If the component's deletion arrives before the
@@ -39,14 +39,14 @@ func (r *Room) findRedeleted(w *patch.Write) {
 		r.noteSentWhole(key)
 	}
 	for _, p := range patch.Entries(&w.Document) {
-		if p.Exists == protocol.Updates {
+		if p.Exists == wire.Updates {
 			continue
 		}
 		c := r.doc.Live(p.Key)
 		switch shown := c != nil && r.isForPages(c); {
-		case p.Exists == protocol.Deletes && (r.sentWhole[string(p.Key)] || shown && r.returning > 0):
+		case p.Exists == wire.Deletes && (r.sentWhole[string(p.Key)] || shown && r.returning > 0):
 			r.redeleted = append(r.redeleted, string(p.Key))
-		case p.Exists == protocol.Creates && (shown || c != nil && w.From(patch.Server) || w.From(patch.Merged|patch.Recovered)):
+		case p.Exists == wire.Creates && (shown || c != nil && w.From(patch.Server) || w.From(patch.Merged|patch.Recovered)):
 			r.noteSentWhole(string(p.Key))
 			if shown && r.CleanAnswers {
 				r.replacedAt = r.doc.Next()

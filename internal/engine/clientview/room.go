@@ -6,8 +6,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Room is the state of the workarounds that concern all clients of a room.
@@ -39,9 +39,9 @@ type event struct {
 	Settings
 
 	// These concern the client whose message is being handled.
-	echoes    protocol.ComponentPatches // the fields to send back after the ack
-	asUpdates map[string]bool           // the keys that its catch-up must send as updates
-	undone    map[string]bool           // the entities that it may have deleted and brought back, before it sent either
+	echoes    wire.ComponentPatches // the fields to send back after the ack
+	asUpdates map[string]bool       // the keys that its catch-up must send as updates
+	undone    map[string]bool       // the entities that it may have deleted and brought back, before it sent either
 
 	// These concern all clients.
 	before    int64           // the document's timestamp before the event

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // View is the room's model of what one session's client shows. For a message, the engine calls Receive and then
@@ -63,12 +63,12 @@ func (v *View) Leave() {
 
 // Receive looks at a message as it arrived. It returns the withheld deletions that the client can now take, which the
 // engine sends as a correction after its answer.
-func (v *View) Receive(w *patch.Write) (released protocol.ComponentPatches) {
+func (v *View) Receive(w *patch.Write) (released wire.ComponentPatches) {
 	if v == nil {
 		return nil
 	}
-	if v.room.unmarkDangling(w); w.Kind == protocol.Reconnect {
-		v.pending.noteOffline(&protocol.List{Patches: slices.Concat(w.Document.Patches, w.Correct.Patches)})
+	if v.room.unmarkDangling(w); w.Kind == wire.Reconnect {
+		v.pending.noteOffline(&wire.List{Patches: slices.Concat(w.Document.Patches, w.Correct.Patches)})
 	}
 	if v.selection == nil && !w.ReadOnly {
 		return nil
@@ -112,7 +112,7 @@ func (v *View) Prepare(w *patch.Write) (ok bool) {
 
 // Loops notes an entry that was refused because its component is read-only for the client. It reports whether the
 // client is in a loop, in which case the entry must be neither corrected nor reported.
-func (v *View) Loops(p *protocol.ComponentPatch) bool {
+func (v *View) Loops(p *wire.ComponentPatch) bool {
 	return v != nil && v.countRejected(p) >= loopThreshold
 }
 
@@ -167,7 +167,7 @@ func (v *View) CaughtUp(w *patch.Write, agreed float64) document.Parts {
 func (v *View) isReturningBrowser(agreed float64) bool { return agreed > 0 && v.room.visible[v] }
 
 // Amend turns a correction into the patches to send, which may be none. refused has the entries that are corrected.
-func (v *View) Amend(w *patch.Write, refused *protocol.List, parts document.Parts) []document.Parts {
+func (v *View) Amend(w *patch.Write, refused *wire.List, parts document.Parts) []document.Parts {
 	if v == nil {
 		return v.complete(w.ID, parts, nil)
 	}
@@ -183,7 +183,7 @@ func (v *View) Amend(w *patch.Write, refused *protocol.List, parts document.Part
 }
 
 // AmendResync is Amend for the correction of an answer to a resync. edits has the client's own edits in the answer.
-func (v *View) AmendResync(edits protocol.ComponentPatches, parts document.Parts) []document.Parts {
+func (v *View) AmendResync(edits wire.ComponentPatches, parts document.Parts) []document.Parts {
 	if v == nil {
 		return v.complete(nil, parts, nil)
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Woven Canvas freezes permanently if a selected shape is deleted from outside. It marks a selected shape with a
@@ -56,7 +56,7 @@ func (v *View) selected() *selection {
 
 // KeepSelection must be called before the room drops any presence of the session, because the selection cannot be
 // derived afterwards. unapplied has the presence patches of the current message that the room has yet to apply.
-func (v *View) KeepSelection(unapplied *protocol.List) {
+func (v *View) KeepSelection(unapplied *wire.List) {
 	if v != nil && v.selection == nil {
 		v.selected()
 		v.trackSelection(unapplied)
@@ -65,12 +65,12 @@ func (v *View) KeepSelection(unapplied *protocol.List) {
 
 // trackSelection records the keys that a list of presence patches creates and deletes. It returns the deletions that
 // no longer have to wait.
-func (v *View) trackSelection(presence *protocol.List) (released protocol.ComponentPatches) {
+func (v *View) trackSelection(presence *wire.List) (released wire.ComponentPatches) {
 	for _, p := range patch.Entries(presence) {
 		switch p.Exists {
-		case protocol.Creates:
+		case wire.Creates:
 			v.selected().add(string(p.Key))
-		case protocol.Deletes:
+		case wire.Deletes:
 			for _, key := range v.selected().remove(string(p.Key)) {
 				released = append(released, patch.Deletion(key))
 			}

@@ -5,7 +5,7 @@ import (
 	"unique"
 
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Author is the subject that first created an entity. Each component and tombstone of the entity carries the
@@ -57,9 +57,9 @@ func (d *Document) Authors() Authors {
 
 // AddNew adds an author for each entity that gets a new component from l, unless a lists the entity. An existing
 // entity keeps its author, and a new entity gets the writer.
-func (a *Authors) AddNew(d *Document, l *protocol.List, writer string) {
+func (a *Authors) AddNew(d *Document, l *wire.List, writer string) {
 	for _, p := range patch.Entries(l) {
-		if p.Exists == protocol.Updates {
+		if p.Exists == wire.Updates {
 			continue
 		}
 		if _, known := d.index[string(p.Key)]; known {
@@ -67,7 +67,7 @@ func (a *Authors) AddNew(d *Document, l *protocol.List, writer string) {
 		}
 		entity, ok := patch.EntityOf(string(p.Key))
 		author, known := d.Authors()[entity]
-		if !known && p.Exists == protocol.Creates {
+		if !known && p.Exists == wire.Creates {
 			author = AuthorNamed(writer)
 		}
 		if ok && author != NoAuthor && (*a)[entity] == NoAuthor {
@@ -148,7 +148,7 @@ func newAuthorLister() appendComponents {
 	return func(b []byte, list []*Component, first bool) ([]byte, bool) {
 		for _, c := range list {
 			if entity, _ := patch.EntityOf(c.Key); c.author != NoAuthor && !listed[entity] {
-				b = protocol.AppendQuoted(append(append(patch.Comma(b, first), entity...), `":`...), c.author.Value())
+				b = wire.AppendQuoted(append(append(patch.Comma(b, first), entity...), `":`...), c.author.Value())
 				listed[entity], first = true, false
 			}
 		}

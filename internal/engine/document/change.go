@@ -5,7 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Change is one step of a document's history.
@@ -65,7 +65,7 @@ func (c *Change) Touched() (map[string]meta.Touch, error) {
 				rest, passed = rest[n:], 0
 			}
 			l, seen := exists[string(p.Key)]
-			if l.after = p.Exists != protocol.Deletes; !seen {
+			if l.after = p.Exists != wire.Deletes; !seen {
 				l.before = l.after != flipped
 			}
 			exists[string(p.Key)] = l

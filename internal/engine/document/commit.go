@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Edit is a list of patches to apply as one change.
 type Edit struct {
-	Patches      *protocol.List
+	Patches      *wire.List
 	Now          int64
 	TombstoneTTL time.Duration
 	// Authors has the authors of the entities that get new components. With Reassigns, they also replace the
@@ -55,7 +55,7 @@ func (d *Document) Commit(e *Edit) bool {
 
 // Apply applies a list of patches and stamps its fields with timestamp, without counting a change. It is for
 // presence and for copies of a document. It stops and returns false at a delta that is rejected.
-func (d *Document) Apply(l *protocol.List, timestamp int64) bool {
+func (d *Document) Apply(l *wire.List, timestamp int64) bool {
 	for _, p := range l.Patches {
 		if !d.apply(p, timestamp) {
 			return false
@@ -66,7 +66,7 @@ func (d *Document) Apply(l *protocol.List, timestamp int64) bool {
 
 // apply applies one patch and stamps its fields with timestamp. It stops and returns false at a
 // delta that [Component.set] rejects, in which case the document must be rolled back.
-func (d *Document) apply(entries protocol.ComponentPatches, timestamp int64) bool {
+func (d *Document) apply(entries wire.ComponentPatches, timestamp int64) bool {
 	isBulk := len(entries) >= bulkEntries && !d.presence
 	for i := range entries {
 		p := &entries[i]
@@ -75,7 +75,7 @@ func (d *Document) apply(entries protocol.ComponentPatches, timestamp int64) boo
 		if known {
 			was = d.at(at).kind
 		}
-		if was != live && p.Exists == protocol.Updates {
+		if was != live && p.Exists == wire.Updates {
 			d.updatedDead, d.updatedUnknown = d.updatedDead || was == tombstone, d.updatedUnknown || was == absent
 			if d.Journal != nil {
 				d.Journal.dropped[p] = true
@@ -83,16 +83,16 @@ func (d *Document) apply(entries protocol.ComponentPatches, timestamp int64) boo
 			continue // drop an update to a missing component
 		}
 		if d.Journal != nil {
-			d.Journal.flips.note((was == live) == (p.Exists == protocol.Deletes))
+			d.Journal.flips.note((was == live) == (p.Exists == wire.Deletes))
 		}
 		if !known {
 			at = uint32(d.Len())
 		}
-		if isBulk && (p.Exists != protocol.Updates || !d.mayRepeat) {
+		if isBulk && (p.Exists != wire.Updates || !d.mayRepeat) {
 			d.packBeforeWrite(at)
 		}
 		c := d.writable(at, known, p.Key, timestamp)
-		if p.Exists == protocol.Deletes {
+		if p.Exists == wire.Deletes {
 			c.delete(d, p.Fields, timestamp)
 			continue
 		}
@@ -110,9 +110,9 @@ func (d *Document) apply(entries protocol.ComponentPatches, timestamp int64) boo
 
 // omitDeadUpdates takes the updates to deleted components out of an edit that has been applied.
 func omitDeadUpdates(d *Document, e *Edit) {
-	patch.Omit(e.Patches, func(p protocol.ComponentPatch) bool {
+	patch.Omit(e.Patches, func(p wire.ComponentPatch) bool {
 		c := d.Get(p.Key)
-		return p.Exists == protocol.Updates && (c != nil && c.kind == tombstone || e.OmitsUnknown && d.Live(p.Key) == nil)
+		return p.Exists == wire.Updates && (c != nil && c.kind == tombstone || e.OmitsUnknown && d.Live(p.Key) == nil)
 	})
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Component is one key of a document: its fields, and when each was written. Other packages only read the
@@ -133,7 +133,7 @@ func (c *Component) count(d *Document, f *Field, times int) {
 
 // set applies one field of a patch. It returns false for a delta that leaves too many unwritten
 // elements or exceeds maxSteps, in which case the document must be rolled back.
-func (c *Component) set(d *Document, f *protocol.Field, timestamp int64) bool {
+func (c *Component) set(d *Document, f *wire.Field, timestamp int64) bool {
 	i := c.find(d, f.Name)
 	if i < 0 {
 		i = c.add(d, d.intern(f.Name))
@@ -158,7 +158,7 @@ func (c *Component) set(d *Document, f *protocol.Field, timestamp int64) bool {
 
 // delete makes the component a tombstone that remembers which fields the
 // patch named.
-func (c *Component) delete(d *Document, fields []protocol.Field, timestamp int64) {
+func (c *Component) delete(d *Document, fields []wire.Field, timestamp int64) {
 	for f := range c.Fields() {
 		c.count(d, &f, -1)
 	}
@@ -195,7 +195,7 @@ func (c *Component) dropValues(d *Document) {
 
 // merge writes a patch's fields over the component's. It stops and returns false if [Component.set]
 // rejects a field.
-func (c *Component) merge(d *Document, fields []protocol.Field, timestamp int64) bool {
+func (c *Component) merge(d *Document, fields []wire.Field, timestamp int64) bool {
 	if c.fields == nil {
 		c.fields = make([]Field, 0, min(len(fields), fewFields))
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // recount verifies all of a document's derived state.
@@ -104,7 +104,7 @@ func TestSnapshotsNeverChange(t *testing.T) {
 				readers.Go(func() {
 					for at, c := range s.components() {
 						w := other.writable(uint32(at), true, []byte(c.Key), 1)
-						w.merge(other, []protocol.Field{{Name: []byte(`"only here"`), Value: []byte("1")}}, 1)
+						w.merge(other, []wire.Field{{Name: []byte(`"only here"`), Value: []byte("1")}}, 1)
 					}
 				})
 			}

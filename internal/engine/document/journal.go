@@ -7,19 +7,19 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Journal collects the changes that a document makes during one event. A nil Journal records nothing.
 type Journal struct {
 	changes  []Change
-	template Change                            // the author, kind and source of the event's further changes
-	dropped  map[*protocol.ComponentPatch]bool // the updates of the current change that had no effect
-	flips    flips                             // of the current change
+	template Change                        // the author, kind and source of the event's further changes
+	dropped  map[*wire.ComponentPatch]bool // the updates of the current change that had no effect
+	flips    flips                         // of the current change
 }
 
 // NewJournal returns an empty journal.
-func NewJournal() *Journal { return &Journal{dropped: map[*protocol.ComponentPatch]bool{}} }
+func NewJournal() *Journal { return &Journal{dropped: map[*wire.ComponentPatch]bool{}} }
 
 // Begin empties the journal for the next event. j must not be nil.
 func (j *Journal) Begin(a meta.Author, now int64) {
@@ -96,7 +96,7 @@ func (j *Journal) applied(d *Document, before int64, e *Edit, authors []byte) {
 		j.add(before, d.timestamp, text, j.flips.list)
 		return
 	}
-	kept := make([]protocol.ComponentPatches, len(l.Patches))
+	kept := make([]wire.ComponentPatches, len(l.Patches))
 	for i, entries := range l.Patches {
 		for k := range entries {
 			if !j.dropped[&entries[k]] {
@@ -114,17 +114,17 @@ func (j *Journal) resentWhole(d *Document, keys []string) {
 	if j == nil || len(keys) == 0 {
 		return
 	}
-	var deletes, creates protocol.ComponentPatches
+	var deletes, creates wire.ComponentPatches
 	for _, key := range keys {
 		c := d.Live([]byte(key))
 		if c == nil {
 			continue
 		}
-		whole := protocol.ComponentPatch{Key: []byte(key), Fields: c.AsFields()}
+		whole := wire.ComponentPatch{Key: []byte(key), Fields: c.AsFields()}
 		if creates = append(creates, whole); len(whole.Fields) < c.Len() {
-			gone := protocol.ComponentPatch{Key: whole.Key}
+			gone := wire.ComponentPatch{Key: whole.Key}
 			for f := range c.Fields() {
-				gone.Fields = append(gone.Fields, protocol.Field{Name: []byte(f.Name), Value: []byte("false")})
+				gone.Fields = append(gone.Fields, wire.Field{Name: []byte(f.Name), Value: []byte("false")})
 			}
 			deletes = append(deletes, gone)
 		}

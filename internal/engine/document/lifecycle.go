@@ -6,7 +6,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Import makes an empty document equal to s. Unless keepZero is set, the document gets at least timestamp 1,
@@ -53,7 +53,7 @@ func (d *Document) Delete(keepVersions bool, closedUntil, now int64) {
 		dead := d.writable(uint32(at), true, nil, d.timestamp)
 		dead.delete(d, patch.ExistsFalse, d.timestamp)
 		if v := d.Value(c, []byte(patch.VersionName)); keepVersions && patch.IsSingleton(c.Key) && !value.SameVersion(v, value.Value{}) {
-			dead.set(d, &protocol.Field{Name: []byte(patch.VersionName), Value: v.AppendJSON(nil)}, NoTimestamp)
+			dead.set(d, &wire.Field{Name: []byte(patch.VersionName), Value: v.AppendJSON(nil)}, NoTimestamp)
 		}
 	}
 	d.packAll() // which frees the old text
@@ -109,7 +109,7 @@ func complete(d *Document) {
 		}
 		c := d.writable(uint32(at), true, nil, timestamp)
 		if !exists {
-			c.set(d, &protocol.Field{Name: []byte(patch.ExistsName), Value: []byte("true")}, timestamp)
+			c.set(d, &wire.Field{Name: []byte(patch.ExistsName), Value: []byte("true")}, timestamp)
 		}
 		for i := range c.Len() {
 			if missing(c.field(i)) {
@@ -132,7 +132,7 @@ func (s *Snapshot) WithBooleanExists() *Snapshot {
 			if d == nil {
 				d = Open(s)
 			}
-			d.writable(uint32(at), true, nil, f.Timestamp).set(d, &protocol.Field{Name: []byte(patch.ExistsName), Value: []byte("true")}, f.Timestamp)
+			d.writable(uint32(at), true, nil, f.Timestamp).set(d, &wire.Field{Name: []byte(patch.ExistsName), Value: []byte("true")}, f.Timestamp)
 		}
 	}
 	if d == nil {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // linkIndex finds the links to an entity. It may list fields that have changed since, and is rebuilt when it has doubled.
@@ -78,7 +78,7 @@ func (d *Document) MayBeLinked(entity string) bool {
 
 // LinksTo names the fields that link to the given entities and were written up to a timestamp. It returns an
 // entry for each field, without the value, in the document's order.
-func (d *Document) LinksTo(entities map[string]bool, upto int64) (entries protocol.ComponentPatches) {
+func (d *Document) LinksTo(entities map[string]bool, upto int64) (entries wire.ComponentPatches) {
 	if len(entities) == 0 {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (d *Document) LinksTo(entities map[string]bool, upto int64) (entries protoc
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(x.names[a.name], x.names[b.name]))
 	})
 	for _, l := range slices.Compact(found) {
-		entries = patch.AppendUpdate(entries, []byte(d.at(l.at).Key), []protocol.Field{{Name: []byte(x.names[l.name])}})
+		entries = patch.AppendUpdate(entries, []byte(d.at(l.at).Key), []wire.Field{{Name: []byte(x.names[l.name])}})
 	}
 	return entries
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 func binaryPages(s *Snapshot) (pages [][]byte) {
@@ -124,7 +124,7 @@ const shapes = 1600
 // drawShapes commits one edit that writes every step-th shape.
 func drawShapes(t testing.TB, d *Document, step int) { d.Commit(&Edit{Patches: shapePatches(t, step)}) }
 
-func shapePatches(t testing.TB, step int) *protocol.List {
+func shapePatches(t testing.TB, step int) *wire.List {
 	var entries []string
 	for i := 0; i < shapes; i += step {
 		entries = append(entries, fmt.Sprintf(`"%036d/block":{"_exists":true,"tag":"shape","position":[%d.125,7],"size":[100,80],"text":"%0120d","rank":"a%d"}`, i, i, i, i))
@@ -298,7 +298,7 @@ func FuzzPageDecoder(f *testing.F) {
 			t.Fatalf("it is stored as\n%s\nand was\n%s", got, want)
 		}
 		for at := range d.Len() {
-			d.writable(uint32(at), true, nil, 1).set(d, &protocol.Field{Name: []byte(`"x"`), Value: []byte("1")}, 1)
+			d.writable(uint32(at), true, nil, 1).set(d, &wire.Field{Name: []byte(`"x"`), Value: []byte("1")}, 1)
 		}
 		if counted := SnapshotOf(slices.Collect(d.pages.All())); counted.size != d.size || counted.memory != d.memory {
 			t.Fatalf("%d and %d bytes are counted, and it has %d and %d", d.size, d.memory, counted.size, counted.memory)

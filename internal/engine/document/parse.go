@@ -15,7 +15,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/internal/usertext"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // ErrBadSnapshot is wrapped by the errors of [ParseSnapshot].
@@ -66,7 +66,7 @@ func (p *PageParser) Snapshot(timestamp int64, forgotten ...meta.Forgotten) (s *
 	return doc.Snapshot(), !p.moved && len(doc.pages) == p.parsed
 }
 
-// newDecoder returns a decoder as lenient as the message parser; see [protocol.Parser].
+// newDecoder returns a decoder as lenient as the message parser; see [wire.Parser].
 func newDecoder(text []byte) *jsontext.Decoder { return usertext.NewJSONDecoder(text) }
 
 type loader struct {
@@ -74,10 +74,10 @@ type loader struct {
 	dec  *jsontext.Decoder
 	doc  *Document
 
-	fields      []protocol.Field // of the component being read
-	keys        placement        // of the keys that only the timestamps name
-	authors     Authors          // of the text being read
-	writtenUpto int64            // from the last Written entry read
+	fields      []wire.Field // of the component being read
+	keys        placement    // of the keys that only the timestamps name
+	authors     Authors      // of the text being read
+	writtenUpto int64        // from the last Written entry read
 
 	// Most timestamps are the same as the one before.
 	lastDigits    []byte
@@ -156,7 +156,7 @@ func (l *loader) object(what string, each func(name []byte) error) error {
 		if err != nil {
 			return err
 		}
-		return each(protocol.Canonical(name))
+		return each(wire.Canonical(name))
 	})
 }
 
@@ -185,7 +185,7 @@ func (l *loader) state(key []byte) error {
 	l.fields = l.fields[:0]
 	err := l.object("a component", func(name []byte) error {
 		v, err := l.value()
-		l.fields = append(pieces.GrowList(l.fields), protocol.Field{Name: name, Value: v})
+		l.fields = append(pieces.GrowList(l.fields), wire.Field{Name: name, Value: v})
 		if string(name) == patch.ExistsName { // the last duplicate wins
 			c.kind = live
 			if string(v) == "false" {
@@ -214,7 +214,7 @@ func (l *loader) state(key []byte) error {
 
 // fill gives a new component its values with two allocations, in place of one for each field. It reports false, and
 // does nothing, unless the component can be packed afterwards.
-func (c *Component) fill(d *Document, fields []protocol.Field) bool {
+func (c *Component) fill(d *Document, fields []wire.Field) bool {
 	if len(fields) > fewFields {
 		return false
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Parts is a patch that tells a client the state of some components. Each element is a whole component, a part
@@ -65,7 +65,7 @@ func (c *Component) AsUpdate() *Component {
 // Named returns the components that l names, without duplicates. Unless whole is set, a live
 // component includes only the named fields. If _exists is among them, the client has created or
 // deleted the component, so all fields are included.
-func Named(d *Document, l *protocol.List, whole bool) (list Parts) {
+func Named(d *Document, l *wire.List, whole bool) (list Parts) {
 	parts := map[string]*Component{}
 	type place struct { // avoids copying text: a key may be long and have many fields
 		in   *Component
@@ -104,7 +104,7 @@ func Named(d *Document, l *protocol.List, whole bool) (list Parts) {
 // NamedFields returns parts with only the fields that the entries name. Where the document has no value, the
 // entry's value is the fallback. Without a fallback the component is returned whole, because only a whole
 // component makes a client forget a field.
-func NamedFields(d *Document, entries protocol.ComponentPatches) Parts {
+func NamedFields(d *Document, entries wire.ComponentPatches) Parts {
 	list := Named(d, patch.ListOf(entries), false)
 	parts := make(map[string]*Component, len(list))
 	for _, c := range list {
@@ -126,28 +126,28 @@ func NamedFields(d *Document, entries protocol.ComponentPatches) Parts {
 }
 
 // AsFields returns the fields of an entry that creates the component.
-func (c *Component) AsFields() []protocol.Field {
-	list := []protocol.Field{patch.ExistsTrue}
+func (c *Component) AsFields() []wire.Field {
+	list := []wire.Field{patch.ExistsTrue}
 	for f := range c.Values() {
-		list = append(list, protocol.Field{Name: []byte(f.Name), Value: f.Value.AppendJSON(nil)})
+		list = append(list, wire.Field{Name: []byte(f.Name), Value: f.Value.AppendJSON(nil)})
 	}
 	return list
 }
 
 // AsEntry returns the entry with which a client would send a component or a tombstone.
-func AsEntry(d *Document, c *Component) protocol.ComponentPatch {
+func AsEntry(d *Document, c *Component) wire.ComponentPatch {
 	key := []byte(c.Key)
 	switch {
 	case c.kind != live:
 		return patch.Deletion(c.Key)
 	case patch.IsSingleton(key) && d.Value(c, patch.ExistsTrue.Name).IsZero(): // the room has only some of the singleton's fields
-		return protocol.ComponentPatch{Key: key, Fields: c.AsFields()[1:]}
+		return wire.ComponentPatch{Key: key, Fields: c.AsFields()[1:]}
 	}
-	return protocol.ComponentPatch{Key: key, Exists: protocol.Creates, Fields: c.AsFields()}
+	return wire.ComponentPatch{Key: key, Exists: wire.Creates, Fields: c.AsFields()}
 }
 
 // NamesAllFields reports whether p names every field of c.
-func NamesAllFields(d *Document, p *protocol.ComponentPatch, c *Component) bool {
+func NamesAllFields(d *Document, p *wire.ComponentPatch, c *Component) bool {
 	n := 0
 	for range c.Values() {
 		n++
@@ -161,7 +161,7 @@ func NamesAllFields(d *Document, p *protocol.ComponentPatch, c *Component) bool 
 }
 
 // Migrates reports whether the fields give a component another version.
-func Migrates(d *Document, c *Component, fields []protocol.Field) bool {
+func Migrates(d *Document, c *Component, fields []wire.Field) bool {
 	version := patch.FieldIn(fields, []byte(patch.VersionName))
 	return version != nil && !value.SameVersion(d.Value(c, version.Name), value.Of(string(version.Value)))
 }

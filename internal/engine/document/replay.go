@@ -8,7 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Replay returns the document after the given changes, each of which must begin where the previous change
@@ -50,8 +50,8 @@ func (d *Document) Replay(c *Change) error {
 	}
 	for _, entries := range m.Document.Patches {
 		for i := range entries {
-			if p := &entries[i]; p.Exists == protocol.Updates && patch.IsSingleton(p.Key) {
-				p.Exists = protocol.Creates // a recorded update took effect, so it created a missing singleton
+			if p := &entries[i]; p.Exists == wire.Updates && patch.IsSingleton(p.Key) {
+				p.Exists = wire.Creates // a recorded update took effect, so it created a missing singleton
 			}
 		}
 	}
@@ -64,13 +64,13 @@ func (d *Document) Replay(c *Change) error {
 }
 
 // replayDeletion writes the tombstones in l, with the versions that [Document.Delete] kept.
-func replayDeletion(d *Document, l *protocol.List) {
+func replayDeletion(d *Document, l *wire.List) {
 	for _, p := range slices.Concat(l.Patches...) {
 		at, known := d.index[string(p.Key)]
 		c := d.writable(at, known, p.Key, d.timestamp)
 		c.delete(d, patch.ExistsFalse, d.timestamp)
 		if i := slices.IndexFunc(p.Fields, patch.IsVersion); i >= 0 {
-			c.set(d, &protocol.Field{Name: p.Fields[i].Name, Value: p.Fields[i].Value}, NoTimestamp)
+			c.set(d, &wire.Field{Name: p.Fields[i].Name, Value: p.Fields[i].Value}, NoTimestamp)
 		}
 	}
 	markDeleted(d, d.Record(), d.changed, d.changed)

@@ -3,7 +3,7 @@ package document
 import (
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Savepoint is a state that a document can be rolled back to. The document's indexes must not be used until
@@ -51,7 +51,7 @@ func (p *Savepoint) Rollback() {
 
 // MayExceed reports whether l needs a savepoint: it might grow the document beyond limit bytes, or contain a delta that
 // is rejected. MayExceed errs on the side of true, and is cheap for a well-behaved client's messages.
-func (d *Document) MayExceed(l *protocol.List, limit int) bool {
+func (d *Document) MayExceed(l *wire.List, limit int) bool {
 	if len(l.Patches) == 0 {
 		return false
 	}
@@ -96,7 +96,7 @@ const (
 
 // charge counts the steps for applying a delta to v, and reports whether they are within the limit.
 // Only a message that can be rolled back is counted. No other can reach the limit; see maxStepsFor.
-func charge(d *Document, v value.Value, delta *protocol.Delta) bool {
+func charge(d *Document, v value.Value, delta *wire.Delta) bool {
 	if !d.inSavepoint {
 		return true
 	}
@@ -108,6 +108,6 @@ func charge(d *Document, v value.Value, delta *protocol.Delta) bool {
 }
 
 // maxStepsFor returns an upper bound on the steps for l, if its deltas stay within value.MaxUnwritten.
-func maxStepsFor(l *protocol.List) int {
+func maxStepsFor(l *wire.List) int {
 	return len(l.Raw) + l.Deltas*(stepsPerDelta+value.MaxUnwritten/unitsPerStep)
 }

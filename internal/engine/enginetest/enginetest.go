@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // SkipUnderRace skips a long test of one goroutine under the race detector, which makes it ten times slower and can
@@ -21,9 +21,9 @@ func SkipUnderRace(t testing.TB) {
 }
 
 // Message parses a message.
-func Message(t testing.TB, text string) *protocol.Message {
+func Message(t testing.TB, text string) *wire.Message {
 	t.Helper()
-	m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(text))
+	m, err := wire.NewParser(wire.Limits{}).Parse([]byte(text))
 	if err != nil {
 		t.Fatalf("%.200s: %v", text, err)
 	}
@@ -31,7 +31,7 @@ func Message(t testing.TB, text string) *protocol.Message {
 }
 
 // Patches parses patches that are separated by commas.
-func Patches(t testing.TB, text string) *protocol.List {
+func Patches(t testing.TB, text string) *wire.List {
 	t.Helper()
 	return &Message(t, `{"type":"patch","documentPatches":[`+text+`]}`).Document
 }

@@ -1,6 +1,6 @@
 package output
 
-import "github.com/weftsync/weft/room/protocol"
+import "github.com/weftsync/weft/internal/wire"
 
 const (
 	// Factor is how many bytes a room may send for each byte that it receives.
@@ -21,7 +21,7 @@ type Budget struct {
 }
 
 // Open gives the current event the budget of a message, as that message has arrived.
-func (b *Budget) Open(m *protocol.Message) {
+func (b *Budget) Open(m *wire.Message) {
 	const envelope = len(`{"type":"patch","documentPatches":}`)
 	edit := len(m.ID) + len(m.Document.Raw)
 	b.open = true

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Diff is a message too large to build inline: missed changes, presence or a correction. The code
@@ -26,7 +26,7 @@ type Diff struct {
 
 	// These are for the other kinds.
 	size, parts int
-	frame       func() protocol.Frame // builds the message once for all recipients
+	frame       func() wire.Frame // builds the message once for all recipients
 }
 
 // Small is the largest size for which a diff is built inline. A larger diff would block the
@@ -79,12 +79,12 @@ const (
 func (d *Diff) Kind() DiffKind { return d.kind }
 
 // Frame builds the message. It returns the zero Frame if there is nothing to send.
-func (d *Diff) Frame() protocol.Frame {
+func (d *Diff) Frame() wire.Frame {
 	switch s := d.snapshot; {
 	case d.kind != DiffDocument:
 		return d.frame()
 	case d.whole:
-		return protocol.Seal(document.AppendJSON(protocol.Begin(s.Size()+64), s))
+		return wire.Seal(document.AppendJSON(wire.Begin(s.Size()+64), s))
 	default:
 		return d.catchUp.Frame(document.ComponentsOf(s), s.Timestamp(), document.DiffSize(s, d.catchUp.Since))
 	}
@@ -141,8 +141,8 @@ type CatchUp struct {
 }
 
 // Frame builds the message. size is the expected size of its document patch.
-func (c *CatchUp) Frame(components document.Components, timestamp int64, size int) protocol.Frame {
-	b := protocol.BeginPatch(serverID, size+size/16+len(c.Presence)) // headroom avoids a copy for the last few bytes
+func (c *CatchUp) Frame(components document.Components, timestamp int64, size int) wire.Frame {
+	b := wire.BeginPatch(serverID, size+size/16+len(c.Presence)) // headroom avoids a copy for the last few bytes
 	empty := len(b)
 	b = append(b, `,"documentPatches":[`...)
 	b, some := components.AppendDiff(b, c.Missed)
@@ -154,11 +154,11 @@ func (c *CatchUp) Frame(components document.Components, timestamp int64, size in
 	}
 	if some {
 		b = append(b, ']')
-		b = protocol.AppendTimestamp(b, timestamp)
+		b = wire.AppendTimestamp(b, timestamp)
 	} else {
 		b = b[:empty]
 		if c.Presence == nil {
-			return protocol.Frame{}
+			return wire.Frame{}
 		}
 	}
 	if c.Presence != nil {
@@ -183,13 +183,13 @@ func newPartsDiff(kind DiffKind, member string, timestamp int64, patches []docum
 	for _, parts := range patches {
 		d.size, d.parts = d.size+parts.Size(), d.parts+len(parts)
 	}
-	d.frame = sync.OnceValue(func() protocol.Frame {
-		b := append(protocol.BeginPatch(serverID, d.size), member...)
+	d.frame = sync.OnceValue(func() wire.Frame {
+		b := append(wire.BeginPatch(serverID, d.size), member...)
 		for i, parts := range patches {
 			b = parts.AppendJSON(patch.Comma(b, i == 0))
 		}
 		if b = append(b, ']'); kind == DiffCorrection {
-			b = protocol.AppendTimestamp(b, timestamp)
+			b = wire.AppendTimestamp(b, timestamp)
 		}
 		return seal(append(b, '}'))
 	})
@@ -209,9 +209,9 @@ var serverID = []byte(`""`) // the clientId of the server's own messages
 
 // seal turns b into a frame. It copies b if much of its capacity is unused, because the frame may
 // be queued for a slow socket.
-func seal(b []byte) protocol.Frame {
+func seal(b []byte) wire.Frame {
 	if cap(b) > 2*len(b)+4096 {
 		b = slices.Clone(b)
 	}
-	return protocol.Seal(b)
+	return wire.Seal(b)
 }

@@ -4,7 +4,7 @@ package output
 
 import (
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Effect is an action that a room takes in response to an event.
@@ -12,9 +12,9 @@ type Effect struct {
 	// To is the receiving session. If it is empty, the effect goes to every session but Except.
 	To, Except string
 	// One of these is set.
-	Frame  protocol.Frame
+	Frame  wire.Frame
 	Diff   *Diff
-	Close  *protocol.Close
+	Close  *wire.Close
 	Answer *request.Answer // for the requester
 }
 
@@ -48,15 +48,15 @@ func (o *Outbox) Add(e Effect) {
 }
 
 // Send sends a frame to one session.
-func (o *Outbox) Send(to string, f protocol.Frame) {
+func (o *Outbox) Send(to string, f wire.Frame) {
 	o.Effects = append(o.Effects, Effect{To: to, Frame: f})
 }
 
 // Broadcast sends a frame to every session but one. except may be empty.
-func (o *Outbox) Broadcast(except string, f protocol.Frame) { o.Add(Effect{Except: except, Frame: f}) }
+func (o *Outbox) Broadcast(except string, f wire.Frame) { o.Add(Effect{Except: except, Frame: f}) }
 
 // Multicast is Broadcast for some sessions.
-func (o *Outbox) Multicast(to []string, f protocol.Frame) {
+func (o *Outbox) Multicast(to []string, f wire.Frame) {
 	o.Budget.spend(f.Len())
 	for _, session := range to {
 		o.Send(session, f)
@@ -64,7 +64,7 @@ func (o *Outbox) Multicast(to []string, f protocol.Frame) {
 }
 
 // Close closes a session's socket.
-func (o *Outbox) Close(to string, why protocol.Close) { o.Add(Effect{To: to, Close: &why}) }
+func (o *Outbox) Close(to string, why wire.Close) { o.Add(Effect{To: to, Close: &why}) }
 
 // SendDiff builds a small diff at once, and leaves a large diff to the driver. The components in a large diff
 // must have been frozen.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // The names of the two fields that the protocol gives a meaning.
@@ -18,22 +18,22 @@ const (
 
 var (
 	// ExistsTrue is the field that makes an entry a whole component.
-	ExistsTrue = protocol.Field{Name: []byte(ExistsName), Value: []byte("true")}
+	ExistsTrue = wire.Field{Name: []byte(ExistsName), Value: []byte("true")}
 	// ExistsFalse is all the fields of a deletion. Callers must not modify it.
-	ExistsFalse = []protocol.Field{{Name: []byte(ExistsName), Value: []byte("false")}}
+	ExistsFalse = []wire.Field{{Name: []byte(ExistsName), Value: []byte("false")}}
 )
 
 // IsExists reports whether a field is _exists.
-func IsExists(f protocol.Field) bool { return string(f.Name) == ExistsName }
+func IsExists(f wire.Field) bool { return string(f.Name) == ExistsName }
 
 // IsVersion reports whether a field is _version.
-func IsVersion(f protocol.Field) bool { return string(f.Name) == VersionName }
+func IsVersion(f wire.Field) bool { return string(f.Name) == VersionName }
 
 // IsDelta reports whether a field's value is a buffer delta.
-func IsDelta(f protocol.Field) bool { return f.Delta != nil }
+func IsDelta(f wire.Field) bool { return f.Delta != nil }
 
 // FieldIn returns the field with a name, or nil. If the name is repeated, the last field counts.
-func FieldIn(fields []protocol.Field, name []byte) *protocol.Field {
+func FieldIn(fields []wire.Field, name []byte) *wire.Field {
 	for i := range slices.Backward(fields) {
 		if string(fields[i].Name) == string(name) {
 			return &fields[i]
@@ -70,7 +70,7 @@ func EntityIn(raw string) string {
 		return ""
 	}
 	if strings.IndexByte(raw, '\\') >= 0 {
-		raw = string(protocol.Canonical([]byte(raw)))
+		raw = string(wire.Canonical([]byte(raw)))
 	}
 	return raw[:len(raw)-1]
 }
@@ -84,7 +84,7 @@ func Names(name, key string) bool {
 // Quoted returns keys as canonical JSON strings.
 func Quoted(keys []string) (quoted []string) {
 	for _, key := range keys {
-		quoted = append(quoted, string(protocol.AppendQuoted(nil, key)))
+		quoted = append(quoted, string(wire.AppendQuoted(nil, key)))
 	}
 	return quoted
 }

@@ -24,34 +24,34 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // ErrMalformed is wrapped by an error that gives the location.
 var ErrMalformed = errors.New("malformed patches")
 
 // NoLimits is for input that has already been validated.
-var NoLimits = protocol.Limits{MaxBufferLength: min(math.MaxInt, 1<<53-1)}
+var NoLimits = wire.Limits{MaxBufferLength: min(math.MaxInt, 1<<53-1)}
 
 // Parse parses a list of patches, as in a message's documentPatches member. Any error wraps
 // [ErrMalformed] and gives the location.
-func Parse(text []byte, limits protocol.Limits) (*protocol.Message, error) {
+func Parse(text []byte, limits wire.Limits) (*wire.Message, error) {
 	text = bytes.TrimSpace(text)
 	const head = `{"type":"patch","documentPatches":`
 	b := pieces.Append(append(pieces.Make(len(head)+len(text)+len("}")), head...), text)
-	m, err := protocol.NewParser(limits).Parse(append(b, '}'))
+	m, err := wire.NewParser(limits).Parse(append(b, '}'))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
-	if m.Kind != protocol.Patch || len(m.Document.Raw) != len(text) {
+	if m.Kind != wire.Patch || len(m.Document.Raw) != len(text) {
 		return nil, fmt.Errorf("%w: this is not JSON", ErrMalformed)
 	}
 	return m, nil
 }
 
 // Entries yields the entries of a list, each with the number of its patch.
-func Entries(l *protocol.List) iter.Seq2[int, *protocol.ComponentPatch] {
-	return func(yield func(int, *protocol.ComponentPatch) bool) {
+func Entries(l *wire.List) iter.Seq2[int, *wire.ComponentPatch] {
+	return func(yield func(int, *wire.ComponentPatch) bool) {
 		for n, entries := range l.Patches {
 			for i := range entries {
 				if !yield(n, &entries[i]) {
@@ -63,15 +63,15 @@ func Entries(l *protocol.List) iter.Seq2[int, *protocol.ComponentPatch] {
 }
 
 // Encode returns the JSON of a list of patches.
-func Encode(patches []protocol.ComponentPatches) []byte {
+func Encode(patches []wire.ComponentPatches) []byte {
 	return appendPatches(nil, patches, true)
 }
 
 // Reencode renews the text of a list whose patches were changed after parsing.
-func Reencode(l *protocol.List) { l.Raw = Encode(l.Patches) }
+func Reencode(l *wire.List) { l.Raw = Encode(l.Patches) }
 
 // appendPatches appends a list, with its values or with 0 for each.
-func appendPatches(b []byte, patches []protocol.ComponentPatches, values bool) []byte {
+func appendPatches(b []byte, patches []wire.ComponentPatches, values bool) []byte {
 	b = append(b, '[')
 	for i, entries := range patches {
 		b = append(Comma(b, i == 0), '{')
@@ -99,12 +99,12 @@ func Comma(b []byte, first bool) []byte {
 }
 
 // Omit takes the matching entries out of a list, and returns their keys.
-func Omit(l *protocol.List, matches func(protocol.ComponentPatch) bool) (keys protocol.ComponentPatches) {
+func Omit(l *wire.List, matches func(wire.ComponentPatch) bool) (keys wire.ComponentPatches) {
 	for i, entries := range l.Patches {
-		l.Patches[i] = slices.DeleteFunc(entries, func(p protocol.ComponentPatch) bool {
+		l.Patches[i] = slices.DeleteFunc(entries, func(p wire.ComponentPatch) bool {
 			out := matches(p)
 			if out {
-				keys = append(keys, protocol.ComponentPatch{Key: p.Key})
+				keys = append(keys, wire.ComponentPatch{Key: p.Key})
 			}
 			return out
 		})
@@ -114,40 +114,40 @@ func Omit(l *protocol.List, matches func(protocol.ComponentPatch) bool) (keys pr
 }
 
 // TakeOut is like [Omit], but a list that loses all its entries has no patches left, and so takes no timestamp.
-func TakeOut(l *protocol.List, matches func(key []byte) bool) protocol.ComponentPatches {
+func TakeOut(l *wire.List, matches func(key []byte) bool) wire.ComponentPatches {
 	raw := l.Raw
-	keys := Omit(l, func(p protocol.ComponentPatch) bool { return matches(p.Key) })
+	keys := Omit(l, func(p wire.ComponentPatch) bool { return matches(p.Key) })
 	if keys == nil {
 		l.Raw = raw
-	} else if !slices.ContainsFunc(l.Patches, func(p protocol.ComponentPatches) bool { return len(p) > 0 }) {
+	} else if !slices.ContainsFunc(l.Patches, func(p wire.ComponentPatches) bool { return len(p) > 0 }) {
 		l.Patches, l.Raw = nil, []byte("[]")
 	}
 	return keys
 }
 
 // NonEmpty removes the patches that have no entries, in place.
-func NonEmpty(patches ...protocol.ComponentPatches) []protocol.ComponentPatches {
-	return slices.DeleteFunc(patches, func(p protocol.ComponentPatches) bool { return len(p) == 0 })
+func NonEmpty(patches ...wire.ComponentPatches) []wire.ComponentPatches {
+	return slices.DeleteFunc(patches, func(p wire.ComponentPatches) bool { return len(p) == 0 })
 }
 
 // AppendUpdate appends an entry that updates the given fields, unless there are none.
-func AppendUpdate(entries protocol.ComponentPatches, key []byte, fields []protocol.Field) protocol.ComponentPatches {
+func AppendUpdate(entries wire.ComponentPatches, key []byte, fields []wire.Field) wire.ComponentPatches {
 	if len(fields) == 0 {
 		return entries
 	}
-	return append(entries, protocol.ComponentPatch{Key: key, Fields: fields})
+	return append(entries, wire.ComponentPatch{Key: key, Fields: fields})
 }
 
 // ListOf returns a list with one patch, or with no patch if there are no entries. The list has no text.
-func ListOf(entries protocol.ComponentPatches) *protocol.List {
+func ListOf(entries wire.ComponentPatches) *wire.List {
 	if len(entries) == 0 {
-		return new(protocol.List)
+		return new(wire.List)
 	}
-	return &protocol.List{Patches: []protocol.ComponentPatches{entries}}
+	return &wire.List{Patches: []wire.ComponentPatches{entries}}
 }
 
 // Keys returns the keys that a list names.
-func Keys(l *protocol.List) (keys map[string]bool) {
+func Keys(l *wire.List) (keys map[string]bool) {
 	for _, p := range Entries(l) {
 		keys = With(keys, p.Key)
 	}
@@ -155,13 +155,13 @@ func Keys(l *protocol.List) (keys map[string]bool) {
 }
 
 // Deletion returns the entry that deletes a component.
-func Deletion(key string) protocol.ComponentPatch {
-	return protocol.ComponentPatch{Key: []byte(key), Exists: protocol.Deletes, Fields: ExistsFalse}
+func Deletion(key string) wire.ComponentPatch {
+	return wire.ComponentPatch{Key: []byte(key), Exists: wire.Deletes, Fields: ExistsFalse}
 }
 
 // Clone returns a copy of a list from which entries may be removed in place.
-func Clone(l *protocol.List) *protocol.List {
-	copied := &protocol.List{Raw: l.Raw, Deltas: l.Deltas}
+func Clone(l *wire.List) *wire.List {
+	copied := &wire.List{Raw: l.Raw, Deltas: l.Deltas}
 	for _, entries := range l.Patches {
 		copied.Patches = append(copied.Patches, slices.Clone(entries))
 	}

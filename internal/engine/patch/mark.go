@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A mark is the deletion of the component ENTITY/weft:own:HASH, which never exists. It tells a client that the entity is its
@@ -21,7 +21,7 @@ func isMark(key []byte) bool {
 }
 
 // TakeMarks takes the marks out of a list as [TakeOut] does, and returns them. A copy of the list keeps its marks.
-func TakeMarks(l *protocol.List) (marks protocol.ComponentPatches) {
+func TakeMarks(l *wire.List) (marks wire.ComponentPatches) {
 	for _, p := range Entries(l) {
 		if isMark(p.Key) {
 			marks = append(marks, *p)

@@ -5,19 +5,19 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // KeysOnly returns the text of l without any field but _exists, or nil if l has no patches. That is
 // all that the room needs of a reader's presence.
-func KeysOnly(l *protocol.List) []byte {
+func KeysOnly(l *wire.List) []byte {
 	if len(l.Patches) == 0 {
 		return nil
 	}
 	for _, p := range Entries(l) {
-		p.Fields = slices.DeleteFunc(p.Fields, func(f protocol.Field) bool { return p.Exists == protocol.Updates || !IsExists(f) })
+		p.Fields = slices.DeleteFunc(p.Fields, func(f wire.Field) bool { return p.Exists == wire.Updates || !IsExists(f) })
 	}
 	return Encode(l.Patches)
 }
@@ -25,10 +25,10 @@ func KeysOnly(l *protocol.List) []byte {
 // Rewrite returns m with its patches replaced. The new message makes the room send the sender the
 // actual state of everything named in the original or the replacement patches. It may change the
 // parsed patches of both.
-func Rewrite(m *protocol.Message, patches *protocol.List) []byte {
+func Rewrite(m *wire.Message, patches *wire.List) []byte {
 	named := slices.Concat(m.Document.Patches, patches.Patches, m.Correct.Patches)
-	isMark := func(f protocol.Field) bool { return string(f.Name) == string(rules.OnlyFields.Name) }
-	for _, p := range Entries(&protocol.List{Patches: named}) {
+	isMark := func(f wire.Field) bool { return string(f.Name) == string(rules.OnlyFields.Name) }
+	for _, p := range Entries(&wire.List{Patches: named}) {
 		p.Fields = slices.DeleteFunc(p.Fields, isMark) // a client's field of this name would mean "correct only these fields"
 	}
 	return encodeMessage(m, patches.Raw, m.Presence.Raw, appendPatches(nil, named, false))
@@ -36,14 +36,14 @@ func Rewrite(m *protocol.Message, patches *protocol.List) []byte {
 
 // EncodeMessage returns the text of a message whose lists were changed after parsing. Document patches that have no
 // entries left are no change.
-func EncodeMessage(m *protocol.Message) []byte {
+func EncodeMessage(m *wire.Message) []byte {
 	doc := NonEmpty(slices.Clone(m.Document.Patches)...)
 	return encodeMessage(m, Encode(doc), Encode(m.Presence.Patches), Encode(m.Correct.Patches))
 }
 
-func encodeMessage(m *protocol.Message, doc, presence, correct []byte) []byte {
+func encodeMessage(m *wire.Message, doc, presence, correct []byte) []byte {
 	b := pieces.Make(len(doc) + len(presence) + len(correct) + 256)
-	if m.Kind == protocol.Reconnect {
+	if m.Kind == wire.Reconnect {
 		b = append(b, `{"type":"reconnect"`...)
 		b = appendNumber(b, "lastTimestamp", m.LastTimestamp)
 		b = appendNumber(b, "protocolVersion", m.ProtocolVersion)
@@ -77,5 +77,5 @@ func appendNumber(b []byte, name string, n float64) []byte {
 	return strconv.AppendFloat(b, n, 'f', -1, 64)
 }
 
-// correctAll is the member that sets [protocol.Message.CorrectAll].
+// correctAll is the member that sets [wire.Message.CorrectAll].
 const correctAll = `,"weft:tellAll":true`

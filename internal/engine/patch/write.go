@@ -3,7 +3,7 @@ package patch
 import (
 	"bytes"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Origin says where a write comes from. Origins can be combined into a mask.
@@ -29,7 +29,7 @@ const (
 type Write struct {
 	// Message has the patches, which the room's checks change in place. Message.Correct lists the components
 	// to send back to the writer.
-	*protocol.Message
+	*wire.Message
 	Origin   Origin
 	ReadOnly bool    // the client may not write
 	DryRun   bool    // the write is checked against the limits, but not kept
@@ -37,7 +37,7 @@ type Write struct {
 
 	// CorrectFields lists single fields to send back to the writer. A field's value here is only a fallback,
 	// for a field that the document lacks.
-	CorrectFields protocol.ComponentPatches
+	CorrectFields wire.ComponentPatches
 	// ResendWhole lists the keys of the components that all clients must get whole after the write.
 	ResendWhole []string
 }
@@ -46,7 +46,7 @@ type Write struct {
 func (w *Write) From(mask Origin) bool { return w.Origin&mask != 0 }
 
 // CorrectWhole has the components that the entries name sent back to the writer.
-func (w *Write) CorrectWhole(entries ...protocol.ComponentPatch) {
+func (w *Write) CorrectWhole(entries ...wire.ComponentPatch) {
 	if entries != nil {
 		w.Correct.Patches = append(w.Correct.Patches, entries)
 	}
@@ -54,7 +54,7 @@ func (w *Write) CorrectWhole(entries ...protocol.ComponentPatch) {
 
 // AnswersResync reports whether m is a client's answer to a resync. Only the message id tells an answer
 // from an edit that was already on its way.
-func AnswersResync(m *protocol.Message) bool {
+func AnswersResync(m *wire.Message) bool {
 	rest := bytes.TrimRight(bytes.TrimSuffix(m.ID, []byte(`"`)), "0123456789")
 	return bytes.HasSuffix(rest, []byte("-resync-"))
 }

@@ -3,8 +3,8 @@ package policy
 import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // checks lists the checks in order. Each sees the patches as the earlier checks have left them, and nothing else of their work.
@@ -51,6 +51,6 @@ func (c *Checker) refuse(r Refusal) { c.verdict.Refusals = append(c.verdict.Refu
 func (c *Checker) report(v rules.Violation) { c.refuse(Refusal{Violation: &v}) }
 
 // withPatches returns a copy of a list with other patches.
-func withPatches(l *protocol.List, patches []protocol.ComponentPatches) *protocol.List {
-	return &protocol.List{Patches: patches, Raw: patch.Encode(patches), Deltas: l.Deltas}
+func withPatches(l *wire.List, patches []wire.ComponentPatches) *wire.List {
+	return &wire.List{Patches: patches, Raw: patch.Encode(patches), Deltas: l.Deltas}
 }

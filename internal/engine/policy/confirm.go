@@ -5,8 +5,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Confirmer says which of the room's values a session may confirm. A client confirms a value if its answer to a resync has
@@ -39,7 +39,7 @@ func (w *Confirmer) MayConfirm(key, field []byte) bool {
 	if a.inScope(a.role.Change, author) {
 		return true
 	}
-	f := protocol.Field{Name: field}
+	f := wire.Field{Name: field}
 	if !a.follows(entity) || patch.IsExists(f) || patch.IsVersion(f) {
 		return false
 	}

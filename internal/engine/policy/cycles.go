@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // breakCycles keeps the trees free of cycles. A write that closes a cycle is accepted, and an earlier link of the cycle
@@ -27,7 +27,7 @@ func (c *Checker) breakCyclesOf(t *tree) {
 	if len(t.relinked) == 0 {
 		return
 	}
-	var cleared protocol.ComponentPatches
+	var cleared wire.ComponentPatches
 	for _, cycle := range t.cycles() {
 		child := c.breakPoint(t, c.candidates(t, cycle))
 		untouched := !t.isNew(child) && !t.moved[child]

@@ -1,7 +1,7 @@
 // Package policy enforces the rules that need the document: roles, locks, the number of entities, and trees. It reads
 // a document and a [Write], changes neither, and returns a [Verdict]. It knows no session and sends nothing.
 //
-// The rules about single values, such as types, bounds and HTML, need no document. They are in internal/rules, and the
+// The rules about single values, such as types, bounds and HTML, need no document. They are in package rules, and the
 // node that receives a write applies them before the room gets it.
 //
 // # An example

@@ -5,8 +5,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // limitEntities leaves out the last new entities of a write if the room would have too many.
@@ -43,7 +43,7 @@ func (c *Checker) limitEntities() {
 }
 
 // ExcessEntities returns the new entities of a list that do not fit. The entities that the list deletes make room first.
-func ExcessEntities(d *document.Document, l *protocol.List, limit int) (excess map[string]bool) {
+func ExcessEntities(d *document.Document, l *wire.List, limit int) (excess map[string]bool) {
 	index := d.Entities()
 	grown := growthOf(d, l)
 	free := limit - index.Len()
@@ -69,11 +69,11 @@ type growth struct {
 	components map[string]int // for each of them, how many it gains; negative if it loses some
 }
 
-func growthOf(d *document.Document, l *protocol.List) growth {
+func growthOf(d *document.Document, l *wire.List) growth {
 	g := growth{components: map[string]int{}}
 	existsNow := map[string]bool{} // by key, for the components that earlier entries have created or deleted
 	for _, p := range patch.Entries(l) {
-		if p.Exists == protocol.Updates || patch.IsSingleton(p.Key) {
+		if p.Exists == wire.Updates || patch.IsSingleton(p.Key) {
 			continue
 		}
 		key := string(p.Key)
@@ -81,7 +81,7 @@ func growthOf(d *document.Document, l *protocol.List) growth {
 		if !seen {
 			existed = d.Live(p.Key) != nil
 		}
-		creates := p.Exists == protocol.Creates
+		creates := p.Exists == wire.Creates
 		existsNow[key] = creates
 		if existed == creates {
 			continue
@@ -100,9 +100,9 @@ func growthOf(d *document.Document, l *protocol.List) growth {
 }
 
 // creations counts the entries of a list that create a component.
-func creations(l *protocol.List) (n int) {
+func creations(l *wire.List) (n int) {
 	for _, p := range patch.Entries(l) {
-		if p.Exists == protocol.Creates {
+		if p.Exists == wire.Creates {
 			n++
 		}
 	}

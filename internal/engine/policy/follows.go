@@ -4,7 +4,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // When a shape moves, the editor also writes the arrows that are attached to it, whoever has made them. So a writer who
@@ -31,8 +31,8 @@ func (a *permissions) mayOnlyMove(author document.Author) bool {
 // beyondMoving returns the fields by which an entry would do more than move its entity, and the fields that make no
 // sense without those. If a whole component lacks a stored field, it would reset that, so all its fields are returned. c is
 // the stored component.
-func (a *permissions) beyondMoving(p *protocol.ComponentPatch, c *document.Component) (fields []protocol.Field) {
-	if p.Exists != protocol.Updates && !document.NamesAllFields(a.doc, p, c) {
+func (a *permissions) beyondMoving(p *wire.ComponentPatch, c *document.Component) (fields []wire.Field) {
+	if p.Exists != wire.Updates && !document.NamesAllFields(a.doc, p, c) {
 		return p.Fields
 	}
 	migrates := document.Migrates(a.doc, c, p.Fields)
@@ -63,7 +63,7 @@ func (a *permissions) beyondMoving(p *protocol.ComponentPatch, c *document.Compo
 const someNumbers = "[]"
 
 // onlyMoves reports whether a field of an entry changes nothing but geometry. stored is the document's value.
-func (a *permissions) onlyMoves(key []byte, f protocol.Field, stored value.Value) bool {
+func (a *permissions) onlyMoves(key []byte, f wire.Field, stored value.Value) bool {
 	isMissing := stored.IsZero()
 	before := stored.Raw()
 	if before == "" && !isMissing { // a list that deltas have changed has no text

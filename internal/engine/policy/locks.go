@@ -3,8 +3,8 @@ package policy
 import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A lock is a field that protects its entity while it is true. It may also cover other entities, as a layer's lock covers
@@ -32,15 +32,15 @@ func (a *permissions) isSet(lock *rules.Lock, entity string) bool {
 
 // lockedFields returns the fields by which an entry would clear a lock, or move its entity under a lock that is set.
 // c is the entry's component, or nil.
-func (a *permissions) lockedFields(p *protocol.ComponentPatch, c *document.Component) (fields []protocol.Field) {
+func (a *permissions) lockedFields(p *wire.ComponentPatch, c *document.Component) (fields []wire.Field) {
 	for i := range a.locks {
 		lock := &a.locks[i]
 		if lock.In(p.Key) && a.doc.Value(c, lock.Quoted).Raw() == "true" {
 			switch f := patch.FieldIn(p.Fields, lock.Quoted); {
 			case f != nil && string(f.Value) != "true":
 				fields = append(fields, *f)
-			case f == nil && p.Exists != protocol.Updates: // other clients reset the fields that a whole component lacks
-				fields = append(fields, protocol.Field{Name: lock.Quoted})
+			case f == nil && p.Exists != wire.Updates: // other clients reset the fields that a whole component lacks
+				fields = append(fields, wire.Field{Name: lock.Quoted})
 			}
 		}
 		if lock.Covers != nil && lock.Covers.In(p.Key) {

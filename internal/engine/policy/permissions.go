@@ -3,8 +3,8 @@ package policy
 import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // permissions says what a role lets one writer do. It reads the document as it is before the write, so that no part
@@ -74,7 +74,7 @@ func (a *permissions) inScope(scope rules.Scope, author document.Author) bool {
 
 // forbidsCreation checks an entry for an entity that does not exist. A deleted entity keeps its author, so creating
 // it again must not be a way to write in another person's name.
-func (a *permissions) forbidsCreation(entity string, p *protocol.ComponentPatch) string {
+func (a *permissions) forbidsCreation(entity string, p *wire.ComponentPatch) string {
 	author, existed := a.doc.Authors()[entity]
 	wasAnothers := existed && !a.inScope(rules.Own, author)
 	switch {
@@ -94,7 +94,7 @@ func (a *permissions) forbidsDeletion(entity string, c *document.Component) stri
 	switch key := []byte(c.Key); {
 	case !a.role.Writes(key), !a.inScope(a.role.Delete, c.Author()):
 		return rules.ByRole
-	case a.isLocked(entity), a.lockedFields(&protocol.ComponentPatch{Key: key, Exists: protocol.Deletes}, c) != nil:
+	case a.isLocked(entity), a.lockedFields(&wire.ComponentPatch{Key: key, Exists: wire.Deletes}, c) != nil:
 		return rules.ByLock
 	}
 	return ""

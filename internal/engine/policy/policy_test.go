@@ -7,8 +7,8 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 func TestVerdicts(t *testing.T) {
@@ -28,7 +28,7 @@ func TestVerdicts(t *testing.T) {
 	} {
 		for sanitize, left := range map[bool]string{true: c.left, false: c.write} {
 			d, l := document.Open(room), enginetest.Patches(t, c.write)
-			v := new(Checker).Check(d, set, &Write{Document: l, Presence: new(protocol.List), Role: set.Role("student"), Subject: "bob", Sanitize: sanitize})
+			v := new(Checker).Check(d, set, &Write{Document: l, Presence: new(wire.List), Role: set.Role("student"), Subject: "bob", Sanitize: sanitize})
 			broken := ""
 			for _, r := range v.Refusals {
 				broken += cmp.Or(r.Violation, new(rules.Violation)).Rule
@@ -52,7 +52,7 @@ func TestArrowMayBeMovedOnlyWhileItsShapeIsUnlocked(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := &Write{Document: enginetest.Patches(t, move), Presence: new(protocol.List), Role: set.Role("student"), Subject: "bob", Sanitize: true, Strict: true}
+		w := &Write{Document: enginetest.Patches(t, move), Presence: new(wire.List), Role: set.Role("student"), Subject: "bob", Sanitize: true, Strict: true}
 		enginetest.Compare(t, "locked: "+locked, string(new(Checker).Check(document.Open(room), set, w).Document.Raw), "["+left+"]")
 	}
 }

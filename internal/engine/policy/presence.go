@@ -3,8 +3,8 @@ package policy
 import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // keepPresenceApart leaves out presence that has a key of the document. Clients would show it as a change, which
@@ -13,7 +13,7 @@ func (c *Checker) keepPresenceApart() {
 	if c.rules.Roles == nil {
 		return
 	}
-	inDocument := func(p protocol.ComponentPatch) bool { return c.doc.Get(p.Key) != nil }
+	inDocument := func(p wire.ComponentPatch) bool { return c.doc.Get(p.Key) != nil }
 	found := false
 	for _, p := range patch.Entries(c.verdict.Presence) {
 		if inDocument(*p) {
@@ -42,9 +42,9 @@ func (c *Checker) limitPresence() {
 	}
 	index := c.doc.Entities()
 	var present presenceEntities // listed when they are first needed
-	isLeftOut := func(p protocol.ComponentPatch) bool {
+	isLeftOut := func(p wire.ComponentPatch) bool {
 		entity := patch.GroupOf(string(p.Key))
-		if p.Exists != protocol.Creates || patch.IsSingleton(p.Key) {
+		if p.Exists != wire.Creates || patch.IsSingleton(p.Key) {
 			return false
 		}
 		if index.Components(entity) > 0 || c.write.Present.Has(p.Key) { // it adds no entity

@@ -5,15 +5,15 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Repair is the violations in a stored document, and the patches that remove them.
 type Repair struct {
 	Found   []rules.Violation
 	of      *document.Snapshot // the document
-	patches protocol.List
+	patches wire.List
 }
 
 // NewRepair checks a document's values. If whole is set, s is all of a room, and NewRepair also checks the trees and the
@@ -23,12 +23,12 @@ func NewRepair(s *document.Snapshot, set *rules.Set, whole bool) *Repair {
 	d := document.Open(s)
 	// The repair has up to four patches, which apply in this order.
 	var (
-		deletions protocol.ComponentPatches // of the components that must go, or must lose a field
-		sanitized protocol.ComponentPatches // the components with their repaired values
-		cleared   protocol.ComponentPatches // the links that close a cycle
-		excess    protocol.ComponentPatches // deletes the entities beyond the limit
+		deletions wire.ComponentPatches // of the components that must go, or must lose a field
+		sanitized wire.ComponentPatches // the components with their repaired values
+		cleared   wire.ComponentPatches // the links that close a cycle
+		excess    wire.ComponentPatches // deletes the entities beyond the limit
 	)
-	var remaining protocol.ComponentPatches // the components that the repair of values leaves
+	var remaining wire.ComponentPatches // the components that the repair of values leaves
 	for c := range document.ComponentsOf(s).All() {
 		if !c.IsLive() {
 			continue
@@ -41,8 +41,8 @@ func NewRepair(s *document.Snapshot, set *rules.Set, whole bool) *Repair {
 		remains := p.Fields != nil
 		if len(p.Fields) < fieldsBefore { // no patch can remove one field, so the component is deleted and created again
 			deletions = append(deletions, patch.Deletion(c.Key))
-			if remains && p.Exists == protocol.Updates {
-				p.Exists = protocol.Creates
+			if remains && p.Exists == wire.Updates {
+				p.Exists = wire.Creates
 				p.Fields = append(p.Fields, patch.ExistsTrue)
 			}
 		}
@@ -54,7 +54,7 @@ func NewRepair(s *document.Snapshot, set *rules.Set, whole bool) *Repair {
 		}
 	}
 	// The other checks see the document as one write to an empty room.
-	w := &Write{Document: patch.ListOf(remaining), Presence: new(protocol.List), Sanitize: true}
+	w := &Write{Document: patch.ListOf(remaining), Presence: new(wire.List), Sanitize: true}
 	for _, refusal := range new(Checker).Check(document.New(), &set.Logged, w).Refusals {
 		if refusal.Violation != nil {
 			r.Found = append(r.Found, *refusal.Violation)
@@ -70,11 +70,11 @@ func NewRepair(s *document.Snapshot, set *rules.Set, whole bool) *Repair {
 }
 
 // treeFieldsOf returns an entry with only the fields that the trees need, so that no second document is held.
-func treeFieldsOf(p *protocol.ComponentPatch, set *rules.Set) protocol.ComponentPatch {
-	entry := protocol.ComponentPatch{Key: p.Key, Exists: p.Exists}
+func treeFieldsOf(p *wire.ComponentPatch, set *rules.Set) wire.ComponentPatch {
+	entry := wire.ComponentPatch{Key: p.Key, Exists: p.Exists}
 	for i := range set.Trees {
 		name := set.Trees[i].Quoted().Parent
-		if at := slices.IndexFunc(p.Fields, func(f protocol.Field) bool { return string(f.Name) == string(name) }); at >= 0 {
+		if at := slices.IndexFunc(p.Fields, func(f wire.Field) bool { return string(f.Name) == string(name) }); at >= 0 {
 			entry.Fields = append(entry.Fields, p.Fields[at])
 		}
 	}
@@ -89,4 +89,4 @@ func (r *Repair) Snapshot() *document.Snapshot {
 }
 
 // Patches returns the patches that repair the document, and the document's timestamp. The list has no text.
-func (r *Repair) Patches() (_ *protocol.List, timestamp int64) { return &r.patches, r.of.Timestamp() }
+func (r *Repair) Patches() (_ *wire.List, timestamp int64) { return &r.patches, r.of.Timestamp() }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A write loses the parts that its role forbids. Creations and deletions are refused for a whole entity, and changes
@@ -21,9 +21,9 @@ func Forbidden(key []byte, rule string) rules.Violation {
 
 // roleCheck is the state of [Checker.enforceRole] for one write.
 type roleCheck struct {
-	checker *Checker       // collects the refusals
-	may     *permissions   // of the writer
-	list    *protocol.List // the write's patches to the document
+	checker *Checker     // collects the refusals
+	may     *permissions // of the writer
+	list    *wire.List   // the write's patches to the document
 
 	rejectedCreates map[string]bool // the entities that the write may not create
 	rejectedDeletes map[string]bool // the entities that it may not delete
@@ -38,7 +38,7 @@ func (c *Checker) enforceRole() {
 	}
 	r := roleCheck{checker: c, may: &c.may, list: l}
 	r.checkEntities()
-	var patches []protocol.ComponentPatches // nil while nothing has changed
+	var patches []wire.ComponentPatches // nil while nothing has changed
 	for n, entries := range l.Patches {
 		if result := r.filter(entries); result.changed && c.write.Sanitize {
 			if patches == nil {
@@ -55,15 +55,15 @@ func (c *Checker) enforceRole() {
 // checkEntities finds the entities that the write may not create or delete.
 func (r *roleCheck) checkEntities() {
 	for _, p := range patch.Entries(r.list) {
-		if p.Exists == protocol.Updates {
+		if p.Exists == wire.Updates {
 			continue
 		}
 		entity, ok := patch.EntityOf(string(p.Key))
 		switch c := r.may.doc.Live(p.Key); {
 		case !ok: // a singleton is checked as a change
-		case p.Exists == protocol.Creates && !r.may.exists(entity):
+		case p.Exists == wire.Creates && !r.may.exists(entity):
 			r.rejectEntity(&r.rejectedCreates, entity, p.Key, r.may.forbidsCreation(entity, p))
-		case p.Exists == protocol.Deletes && c != nil:
+		case p.Exists == wire.Deletes && c != nil:
 			r.rejectEntity(&r.rejectedDeletes, entity, p.Key, r.may.forbidsDeletion(entity, c))
 		}
 	}
@@ -79,18 +79,18 @@ func (r *roleCheck) rejectEntity(set *map[string]bool, entity string, key []byte
 
 // filtered is one patch without what the role forbids.
 type filtered struct {
-	changed bool                      // otherwise the patch can stay as it is
-	kept    protocol.ComponentPatches // the allowed entries, if changed is set
+	changed bool                  // otherwise the patch can stay as it is
+	kept    wire.ComponentPatches // the allowed entries, if changed is set
 }
 
-func (r *roleCheck) filter(entries protocol.ComponentPatches) (result filtered) {
+func (r *roleCheck) filter(entries wire.ComponentPatches) (result filtered) {
 	for i, p := range entries {
 		stays := r.allows(&p)
 		lostFields := len(p.Fields) != len(entries[i].Fields)
 		mayHaveClearedLinks := r.rejectedCreates != nil
 		if !result.changed && (!stays || lostFields || mayHaveClearedLinks) {
 			result.changed = true
-			result.kept = append(make(protocol.ComponentPatches, 0, len(entries)), entries[:i]...)
+			result.kept = append(make(wire.ComponentPatches, 0, len(entries)), entries[:i]...)
 		}
 		if stays && result.changed {
 			result.kept = append(result.kept, p)
@@ -100,12 +100,12 @@ func (r *roleCheck) filter(entries protocol.ComponentPatches) (result filtered) 
 }
 
 // allows reports whether an entry stays. It may replace p.Fields, but does not modify the old slice.
-func (r *roleCheck) allows(p *protocol.ComponentPatch) bool {
+func (r *roleCheck) allows(p *wire.ComponentPatch) bool {
 	c := r.may.doc.Live(p.Key)
 	entity, author := r.may.entity(p.Key, c)
 	createdByWrite := c == nil && r.created[string(p.Key)]
 	isMissing := c == nil && !createdByWrite
-	deletes := p.Exists == protocol.Deletes
+	deletes := p.Exists == wire.Deletes
 	switch {
 	case r.rejectedCreates[entity], deletes && c != nil && r.rejectedDeletes[entity]: // checkEntities has reported it
 		r.reject(*p, c, "")
@@ -118,7 +118,7 @@ func (r *roleCheck) allows(p *protocol.ComponentPatch) bool {
 		return allowed
 	case deletes && (entity != "" || createdByWrite): // only the deletion of a stored singleton is left to check
 		return true
-	case p.Exists == protocol.Updates && isMissing:
+	case p.Exists == wire.Updates && isMissing:
 		return false // the room ignores an update to a missing component, but other clients might not
 	case c == nil && entity != "" && !r.may.exists(entity): // checkEntities has allowed the creation
 	default:
@@ -140,10 +140,10 @@ func (r *roleCheck) allows(p *protocol.ComponentPatch) bool {
 	if r.rejectedCreates != nil && r.checker.write.Kind != Resent {
 		r.clearDangling(p)
 	}
-	if p.Exists == protocol.Creates && len(r.list.Patches) > 1 {
+	if p.Exists == wire.Creates && len(r.list.Patches) > 1 {
 		r.created = patch.With(r.created, p.Key)
 	}
-	return len(p.Fields) > 0 || p.Exists != protocol.Updates
+	return len(p.Fields) > 0 || p.Exists != wire.Updates
 }
 
 // mayDeleteMissing checks the deletion of a component that the document lacks. The room may have lost the component, and
@@ -162,14 +162,14 @@ func (r *roleCheck) mayDeleteMissing(key []byte, entity string, author document.
 // reject refuses an entry. rule is the rule that makes the component read-only, or "" if the violation has been
 // reported already. Only values that differ from the document's are corrected or reported, because an idle editor
 // writes values that the room has already.
-func (r *roleCheck) reject(p protocol.ComponentPatch, c *document.Component, rule string) {
+func (r *roleCheck) reject(p wire.ComponentPatch, c *document.Component, rule string) {
 	refusal := Refusal{Key: p.Key, Forbidden: &p, ReadOnly: rule != ""}
 	for _, f := range p.Fields {
 		if r.wouldChange(c, f) {
-			refusal.Fields = append(refusal.Fields, protocol.Field{Name: f.Name})
+			refusal.Fields = append(refusal.Fields, wire.Field{Name: f.Name})
 		}
 	}
-	refusal.Whole = p.Exists != protocol.Updates || slices.ContainsFunc(refusal.Fields, patch.IsVersion)
+	refusal.Whole = p.Exists != wire.Updates || slices.ContainsFunc(refusal.Fields, patch.IsVersion)
 	if rule != "" && refusal.Fields != nil {
 		refusal.Violation = new(Forbidden(p.Key, rule))
 	}
@@ -177,7 +177,7 @@ func (r *roleCheck) reject(p protocol.ComponentPatch, c *document.Component, rul
 }
 
 // wouldChange reports whether a field of an entry differs from the document's. c may be nil.
-func (r *roleCheck) wouldChange(c *document.Component, f protocol.Field) bool {
+func (r *roleCheck) wouldChange(c *document.Component, f wire.Field) bool {
 	if f.Delta != nil {
 		return true
 	}
@@ -189,33 +189,33 @@ func (r *roleCheck) wouldChange(c *document.Component, f protocol.Field) bool {
 
 // rejectFields refuses some fields of an update, or all of any other entry that has such fields. It reports
 // whether the rest of the entry stays.
-func (r *roleCheck) rejectFields(p *protocol.ComponentPatch, c *document.Component, fields []protocol.Field, rule string) (stays bool) {
+func (r *roleCheck) rejectFields(p *wire.ComponentPatch, c *document.Component, fields []wire.Field, rule string) (stays bool) {
 	if fields == nil {
 		return true
 	}
 	r.checker.report(Forbidden(p.Key, rule))
-	if p.Exists != protocol.Updates {
+	if p.Exists != wire.Updates {
 		r.reject(*p, c, "")
 		return false
 	}
-	r.reject(protocol.ComponentPatch{Key: p.Key, Fields: fields}, c, "")
+	r.reject(wire.ComponentPatch{Key: p.Key, Fields: fields}, c, "")
 	var refused map[string]bool
 	for _, f := range fields {
 		refused = patch.With(refused, f.Name)
 	}
-	p.Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool { return refused[string(f.Name)] })
+	p.Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f wire.Field) bool { return refused[string(f.Name)] })
 	return true
 }
 
 // clearDangling writes null for each link by which an entry follows an entity whose creation is refused. Clients
 // would disagree about such a link, and correct each other's arrows without end.
-func (r *roleCheck) clearDangling(p *protocol.ComponentPatch) {
+func (r *roleCheck) clearDangling(p *wire.ComponentPatch) {
 	for i := range r.may.rules.Follows {
 		link := &r.may.rules.Follows[i]
 		if f := patch.FieldIn(p.Fields, link.Quoted); f != nil && link.In(p.Key) && r.rejectedCreates[patch.EntityIn(string(f.Value))] {
 			p.Fields = slices.Clone(p.Fields)
 			patch.FieldIn(p.Fields, link.Quoted).Value = []byte("null")
-			r.checker.refuse(Refusal{Key: p.Key, Fields: []protocol.Field{{Name: link.Quoted}}})
+			r.checker.refuse(Refusal{Key: p.Key, Fields: []wire.Field{{Name: link.Quoted}}})
 		}
 	}
 }

@@ -5,8 +5,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Selector says on which entities a session may have presence. Presence on an entity is a selection, which keeps other
@@ -53,8 +53,8 @@ type Affected struct {
 }
 
 // AffectsSelections says which selections must be checked again after an entry. r may be nil.
-func AffectsSelections(r *rules.Logged, p *protocol.ComponentPatch) Affected {
-	affected := Affected{Own: p.Exists != protocol.Updates}
+func AffectsSelections(r *rules.Logged, p *wire.ComponentPatch) Affected {
+	affected := Affected{Own: p.Exists != wire.Updates}
 	if r == nil {
 		return affected
 	}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // maxUnindexedDepth is the depth up to which a tree is climbed without using the document's index of links.
@@ -26,9 +26,9 @@ type tree struct {
 }
 
 // setsParent reports whether a list gives any entity a parent in a tree.
-func setsParent(rule *rules.Tree, l *protocol.List) bool {
+func setsParent(rule *rules.Tree, l *wire.List) bool {
 	parentField := rule.Quoted().Parent
-	isLink := func(f protocol.Field) bool { return f.Value[0] == '"' && string(f.Name) == string(parentField) }
+	isLink := func(f wire.Field) bool { return f.Value[0] == '"' && string(f.Name) == string(parentField) }
 	for _, p := range patch.Entries(l) {
 		if rule.Concerns(p) && slices.ContainsFunc(p.Fields, isLink) {
 			return true
@@ -38,7 +38,7 @@ func setsParent(rule *rules.Tree, l *protocol.List) bool {
 }
 
 // treeAfter returns a tree as it would be after a list.
-func treeAfter(d *document.Document, rule *rules.Tree, l *protocol.List) *tree {
+func treeAfter(d *document.Document, rule *rules.Tree, l *wire.List) *tree {
 	t := &tree{doc: d, names: rule.Quoted(), written: map[string]string{}, newParents: map[string]bool{}, moved: map[string]bool{}}
 	existsNow := map[string]bool{} // for the entities of earlier entries, whether they have the tree's component
 	for _, p := range patch.Entries(l) {
@@ -49,7 +49,7 @@ func treeAfter(d *document.Document, rule *rules.Tree, l *protocol.List) *tree {
 		if !ok {
 			continue
 		}
-		if p.Exists == protocol.Updates {
+		if p.Exists == wire.Updates {
 			exists, seen := existsNow[entity]
 			if !seen {
 				exists = d.Live(p.Key) != nil
@@ -58,8 +58,8 @@ func treeAfter(d *document.Document, rule *rules.Tree, l *protocol.List) *tree {
 				continue
 			}
 		}
-		existsNow[entity] = p.Exists != protocol.Deletes
-		if p.Exists == protocol.Deletes {
+		existsNow[entity] = p.Exists != wire.Deletes
+		if p.Exists == wire.Deletes {
 			t.written[entity] = ""
 			continue
 		}
@@ -70,7 +70,7 @@ func treeAfter(d *document.Document, rule *rules.Tree, l *protocol.List) *tree {
 }
 
 // noteFields notes the parent and the position that an entry gives to an entity.
-func (t *tree) noteFields(entity string, fields []protocol.Field) {
+func (t *tree) noteFields(entity string, fields []wire.Field) {
 	for _, f := range fields {
 		if string(f.Name) == string(t.names.Parent) {
 			parent := patch.EntityIn(string(f.Value))
@@ -140,13 +140,13 @@ func (t *tree) isLeaf(entity string) bool {
 }
 
 // clearing returns the entry that takes an entity out of its parent. With inPlace, the entity stays where it was before the write.
-func (t *tree) clearing(child string, inPlace bool) protocol.ComponentPatch {
-	p := protocol.ComponentPatch{Key: []byte(child + t.names.Suffix), Fields: []protocol.Field{{Name: t.names.Parent, Value: []byte("null")}}}
+func (t *tree) clearing(child string, inPlace bool) wire.ComponentPatch {
+	p := wire.ComponentPatch{Key: []byte(child + t.names.Suffix), Fields: []wire.Field{{Name: t.names.Parent, Value: []byte("null")}}}
 	if !inPlace || len(t.names.Position) == 0 || t.component(child) == nil {
 		return p
 	}
 	if point, ok := t.absolutePosition(child); ok {
-		p.Fields = append(p.Fields, protocol.Field{Name: t.names.Position, Value: point})
+		p.Fields = append(p.Fields, wire.Field{Name: t.names.Position, Value: point})
 	}
 	return p
 }

@@ -3,7 +3,7 @@ package policy
 import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 )
 
 // A page's patches are parsed when they arrive. The writes here arrive as text, which is parsed for package rules.

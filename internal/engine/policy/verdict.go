@@ -1,21 +1,21 @@
 package policy
 
 import (
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Verdict is the result of the checks.
 type Verdict struct {
 	// Document and Presence are the patches to apply. They may be the write's own lists.
-	Document *protocol.List
-	Presence *protocol.List
+	Document *wire.List
+	Presence *wire.List
 	// Refusals are the parts that break a rule, in the order of the checks.
 	Refusals []Refusal
 	// ExcessEntities is the number of new entities that were left out because the room is full.
 	ExcessEntities int
 	// ClearedLinks are the entries that were added to Document to break cycles.
-	ClearedLinks protocol.ComponentPatches
+	ClearedLinks wire.ComponentPatches
 }
 
 // Refusal is a part of a write that breaks a rule. If the write is not sanitized, only Violation counts.
@@ -26,9 +26,9 @@ type Refusal struct {
 	// Whole is set, or else Fields.
 	Key    []byte
 	Whole  bool
-	Fields []protocol.Field
+	Fields []wire.Field
 	// Forbidden, if set, is the entry or the part of an entry that the writer's role forbids.
-	Forbidden *protocol.ComponentPatch
+	Forbidden *wire.ComponentPatch
 	// ReadOnly means that the role may not change the component of Forbidden at all.
 	ReadOnly bool
 }

@@ -4,8 +4,8 @@ import (
 	"iter"
 
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Kind says how a write relates to the room's past.
@@ -28,8 +28,8 @@ const (
 type Write struct {
 	Kind Kind
 	// Document and Presence are the write's patches. Either may be empty, but not nil.
-	Document *protocol.List
-	Presence *protocol.List
+	Document *wire.List
+	Presence *wire.List
 
 	Role    *rules.Role // nil for a backend, and for a role that forbids nothing
 	Subject string      // the writer, who owns the entities of which it is the author

@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/internal/usertext"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Write is converted from room.Write, which documents the fields.
@@ -44,7 +44,7 @@ type Guard struct {
 
 // NewWrite returns the request for a write. The error wraps [patch.ErrMalformed] if the patches are
 // malformed or exceed the limits.
-func NewWrite(w Write, limits protocol.Limits) (*Request, error) {
+func NewWrite(w Write, limits wire.Limits) (*Request, error) {
 	if err := usertext.CheckUTF8(w.Patches); err != nil {
 		return nil, fmt.Errorf("%w: %w", patch.ErrMalformed, err)
 	}
@@ -120,12 +120,12 @@ func NewCreate(s *document.Snapshot) (*Request, error) {
 
 // NewBan returns a request to ban a client or lift its ban.
 func NewBan(client string, d time.Duration, reason string) *Request {
-	return &Request{Kind: AskBan, Client: client, For: meta.Ticks(d), Reason: protocol.CutReason(reason)}
+	return &Request{Kind: AskBan, Client: client, For: meta.Ticks(d), Reason: wire.CutReason(reason)}
 }
 
 // NewModerate returns a request to impose a measure about a subject, or to lift it.
 func NewModerate(m meta.Measure, d time.Duration) *Request {
-	m.Reason = protocol.CutReason(m.Reason)
+	m.Reason = wire.CutReason(m.Reason)
 	return &Request{Kind: AskModerate, Measure: &m, For: meta.Ticks(d)}
 }
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 const (
@@ -71,7 +71,7 @@ func (e *evidence) isWorthRecording() bool {
 }
 
 // record does the work of [Merge.Record].
-func (e *evidence) record(lost protocol.ComponentPatches, wrote bool) {
+func (e *evidence) record(lost wire.ComponentPatches, wrote bool) {
 	if !wrote && !e.isWorthRecording() {
 		return
 	}
@@ -98,7 +98,7 @@ func bounded(hashes []uint32) []uint32 { return hashes[:min(len(hashes), maxSame
 
 // unsupplied returns hashes of the fields and components whose lost state another client may yet supply: the room has
 // refused this client's values, or the client has overwritten them. lost must have been committed.
-func (e *evidence) unsupplied(lost protocol.ComponentPatches) (hashes []uint32) {
+func (e *evidence) unsupplied(lost wire.ComponentPatches) (hashes []uint32) {
 	if e.from.Literal {
 		return nil
 	}
@@ -114,7 +114,7 @@ func (e *evidence) unsupplied(lost protocol.ComponentPatches) (hashes []uint32) 
 	}
 	for _, p := range lost {
 		c := e.rank.doc.Live(p.Key)
-		if (c == nil) != (p.Exists == protocol.Deletes) {
+		if (c == nil) != (p.Exists == wire.Deletes) {
 			hashes = append(hashes, uint32(patch.Hash(p.Key, nil)))
 			continue
 		}

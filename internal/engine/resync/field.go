@@ -3,7 +3,7 @@ package resync
 import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // outcome is what becomes of one field of a component that both the room and the answer have.
@@ -54,13 +54,13 @@ func (f facts) outcome() outcome {
 }
 
 // factsOf returns the facts about a field of the entry p. The room has written that field of c at the timestamp at.
-func (m *Merge) factsOf(c *document.Component, p *protocol.ComponentPatch, field protocol.Field, at int64) facts {
+func (m *Merge) factsOf(c *document.Component, p *wire.ComponentPatch, field wire.Field, at int64) facts {
 	stored := m.doc.Value(c, field.Name)
 	f := facts{
 		equal:        patch.IsExists(field) || stored.EqualInJS(field.Value),
 		own:          m.own.has(p.Key, field.Name),
 		awaited:      stored.IsZero() && patch.IsSingleton(p.Key), // no correction can remove a singleton's field
-		halfMigrated: patch.IsVersion(field) && p.Exists == protocol.Creates && !document.NamesAllFields(m.doc, p, c),
+		halfMigrated: patch.IsVersion(field) && p.Exists == wire.Creates && !document.NamesAllFields(m.doc, p, c),
 	}
 	if f.equal && !f.own { // most fields are like this, and need no ranking
 		return f
@@ -80,8 +80,8 @@ func (m *Merge) factsOf(c *document.Component, p *protocol.ComponentPatch, field
 }
 
 // mergeFields splits the fields of a component that both the room and the answer have.
-func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
-	var lost, edits, equal []protocol.Field
+func (m *Merge) mergeFields(c *document.Component, p *wire.ComponentPatch) {
+	var lost, edits, equal []wire.Field
 	created := m.doc.WrittenAt(c, patch.ExistsTrue.Name)
 	diverged := mismatch{key: p.Key, whole: m.needsWhole(c, p, created)}
 	for _, field := range p.Fields {

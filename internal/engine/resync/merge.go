@@ -6,7 +6,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Merge is an answer, split into lost state, the client's own edits, and mismatches.
@@ -17,9 +17,9 @@ import (
 //
 // The room commits Lost, calls [Merge.Record], commits Kept and Edits, and sends the client [Merge.Corrections].
 type Merge struct {
-	Lost  protocol.ComponentPatches // the state that the room had lost
-	Kept  protocol.ComponentPatches // in edition 4, the later edits by others that a trusted Lost repeats
-	Edits protocol.ComponentPatches // the client's own edits of that state; see [Pending.Own]
+	Lost  wire.ComponentPatches // the state that the room had lost
+	Kept  wire.ComponentPatches // in edition 4, the later edits by others that a trusted Lost repeats
+	Edits wire.ComponentPatches // the client's own edits of that state; see [Pending.Own]
 
 	doc        *document.Document
 	from       Sender
@@ -43,14 +43,14 @@ type Sender struct {
 	// Earlier is nil, except in the editions that trust some answers.
 	Earlier *Earlier
 	// Refused names the fields that the client's node has left out of the answer, because their values break the rules.
-	Refused protocol.ComponentPatches
+	Refused wire.ComponentPatches
 	// Literal treats the answer as a state that the room has had, although a client mixes its refused edits into that
 	// state. That is right for the archive's state. Earlier editions treat every answer that way.
 	Literal bool
 }
 
 // MergeAnswer splits a client's answer. It may change the answer's entries.
-func MergeAnswer(d *document.Document, r *Pending, answer *protocol.List, from Sender) *Merge {
+func MergeAnswer(d *document.Document, r *Pending, answer *wire.List, from Sender) *Merge {
 	m := newMerge(d, r, from)
 	if !from.Literal {
 		m.evidence.rewrites = m.evidence.rewritten(answer)
@@ -71,7 +71,7 @@ func (m *Merge) OmitEdits() {
 	}
 	for i, p := range m.Lost {
 		if len(omitted) > 0 {
-			m.Lost[i].Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool { return omitted[patch.Hash(p.Key, f.Name)] })
+			m.Lost[i].Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f wire.Field) bool { return omitted[patch.Hash(p.Key, f.Name)] })
 		}
 	}
 }
@@ -87,7 +87,7 @@ func newMerge(d *document.Document, r *Pending, from Sender) *Merge {
 }
 
 // add splits one entry of the answer.
-func (m *Merge) add(p *protocol.ComponentPatch) {
+func (m *Merge) add(p *wire.ComponentPatch) {
 	p.Fields = slices.DeleteFunc(p.Fields, patch.IsDelta) // deltas are unacknowledged edits, which the client also sends separately
 	if patch.IsSingleton(p.Key) {
 		m.addSingleton(p)
@@ -97,9 +97,9 @@ func (m *Merge) add(p *protocol.ComponentPatch) {
 }
 
 // addSingleton splits the entry of a singleton. No client can delete a singleton, or be made to delete it.
-func (m *Merge) addSingleton(p *protocol.ComponentPatch) {
+func (m *Merge) addSingleton(p *wire.ComponentPatch) {
 	c := m.doc.Live(p.Key)
-	if m.rank.erased || p.Exists == protocol.Deletes {
+	if m.rank.erased || p.Exists == wire.Deletes {
 		if c != nil {
 			m.correctWhole(p.Key)
 		}
@@ -109,7 +109,7 @@ func (m *Merge) addSingleton(p *protocol.ComponentPatch) {
 		m.replace(p)
 		return
 	}
-	if p.Exists == protocol.Creates && m.doc.Value(c, patch.ExistsTrue.Name).IsZero() {
+	if p.Exists == wire.Creates && m.doc.Value(c, patch.ExistsTrue.Name).IsZero() {
 		m.completeSingleton(c, p)
 	} else {
 		m.mergeFields(c, p)
@@ -117,28 +117,28 @@ func (m *Merge) addSingleton(p *protocol.ComponentPatch) {
 }
 
 // addComponent splits the entry of an entity's component.
-func (m *Merge) addComponent(p *protocol.ComponentPatch) {
+func (m *Merge) addComponent(p *wire.ComponentPatch) {
 	c := m.doc.Get(p.Key)
 	live := c != nil && c.IsLive()
 	deleted := c != nil && !live
 	if deleted && !m.from.Literal && !c.WrittenAfter(m.rank.since) && m.isWholeAsUpdate(p) {
-		p.Exists = protocol.Creates
-		p.Fields = append([]protocol.Field{patch.ExistsTrue}, p.Fields...)
+		p.Exists = wire.Creates
+		p.Fields = append([]wire.Field{patch.ExistsTrue}, p.Fields...)
 	}
 	if m.rank.erased {
 		m.correctWhole(p.Key)
 		return
 	}
 	switch { // the cases exclude each other
-	case live && p.Exists != protocol.Deletes:
+	case live && p.Exists != wire.Deletes:
 		m.mergeFields(c, p)
-	case deleted && p.Exists == protocol.Deletes:
+	case deleted && p.Exists == wire.Deletes:
 		m.evidence.agree(p.Key, patch.ExistsTrue.Name, m.doc.WrittenAt(c, patch.ExistsTrue.Name))
-	case deleted && p.Exists == protocol.Updates:
+	case deleted && p.Exists == wire.Updates:
 		m.correctWhole(p.Key)
-	case c == nil && p.Exists == protocol.Updates: // another client may yet supply the component
+	case c == nil && p.Exists == wire.Updates: // another client may yet supply the component
 	default:
-		differs := c != nil || p.Exists == protocol.Creates
+		differs := c != nil || p.Exists == wire.Creates
 		if !m.replace(p) && differs {
 			m.correctWhole(p.Key)
 		}
@@ -146,10 +146,10 @@ func (m *Merge) addComponent(p *protocol.ComponentPatch) {
 }
 
 // replace takes an entry that would create or delete a component, unless the room's state is later.
-func (m *Merge) replace(p *protocol.ComponentPatch) (taken bool) {
-	if p.Exists != protocol.Updates && m.own.has(p.Key, nil) {
+func (m *Merge) replace(p *wire.ComponentPatch) (taken bool) {
+	if p.Exists != wire.Updates && m.own.has(p.Key, nil) {
 		m.Edits = append(m.Edits, *p)
-		if !m.from.Literal && p.Exists == protocol.Creates { // the client was sent a deletion when the room refused this creation before
+		if !m.from.Literal && p.Exists == wire.Creates { // the client was sent a deletion when the room refused this creation before
 			m.correctWhole(p.Key)
 		}
 		return true
@@ -167,22 +167,22 @@ func (m *Merge) replace(p *protocol.ComponentPatch) (taken bool) {
 }
 
 // ownFields returns the fields of an entry that are the client's own edits.
-func (m *Merge) ownFields(p *protocol.ComponentPatch) []protocol.Field {
-	return slices.DeleteFunc(slices.Clone(p.Fields), func(field protocol.Field) bool { return !m.own.has(p.Key, field.Name) })
+func (m *Merge) ownFields(p *wire.ComponentPatch) []wire.Field {
+	return slices.DeleteFunc(slices.Clone(p.Fields), func(field wire.Field) bool { return !m.own.has(p.Key, field.Name) })
 }
 
 // isWholeAsUpdate reports whether an update of a deleted component stands for a whole component. A client that has edited a component offline
 // is sent the component's creation as an update, which differs from other updates by its version.
-func (m *Merge) isWholeAsUpdate(p *protocol.ComponentPatch) bool {
-	return p.Exists == protocol.Updates && slices.ContainsFunc(p.Fields, patch.IsVersion) && !slices.ContainsFunc(p.Fields, patch.IsExists) &&
+func (m *Merge) isWholeAsUpdate(p *wire.ComponentPatch) bool {
+	return p.Exists == wire.Updates && slices.ContainsFunc(p.Fields, patch.IsVersion) && !slices.ContainsFunc(p.Fields, patch.IsExists) &&
 		!m.own.has(p.Key, []byte(patch.VersionName))
 }
 
 // completeSingleton takes a whole singleton of which the room has only some later edits, and keeps those edits.
-func (m *Merge) completeSingleton(c *document.Component, p *protocol.ComponentPatch) {
+func (m *Merge) completeSingleton(c *document.Component, p *wire.ComponentPatch) {
 	edits := c.AsFields()[1:]
-	p.Fields = slices.DeleteFunc(p.Fields, func(field protocol.Field) bool { return !m.doc.Value(c, field.Name).IsZero() })
-	m.Lost = append(m.Lost, protocol.ComponentPatch{Key: p.Key, Exists: protocol.Creates, Fields: slices.Concat(p.Fields, edits)})
+	p.Fields = slices.DeleteFunc(p.Fields, func(field wire.Field) bool { return !m.doc.Value(c, field.Name).IsZero() })
+	m.Lost = append(m.Lost, wire.ComponentPatch{Key: p.Key, Exists: wire.Creates, Fields: slices.Concat(p.Fields, edits)})
 	if m.from.Earlier.exempts() && !m.from.Literal {
 		m.Kept, edits = patch.AppendUpdate(m.Kept, p.Key, edits), nil
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // mismatch is a component of which the client may show another state than the room has.
@@ -21,11 +21,11 @@ func (m *Merge) correctWhole(key []byte) {
 }
 
 // needsWhole reports whether no update can correct the client's copy of a component.
-func (m *Merge) needsWhole(c *document.Component, p *protocol.ComponentPatch, created int64) bool {
+func (m *Merge) needsWhole(c *document.Component, p *wire.ComponentPatch, created int64) bool {
 	switch {
 	case created > max(m.asked, m.rank.since): // the client may have taken a deletion, and ignored the creation
 		return true
-	case document.Migrates(m.doc, c, p.Fields) || p.Exists != protocol.Creates:
+	case document.Migrates(m.doc, c, p.Fields) || p.Exists != wire.Creates:
 		return created > m.rank.since
 	}
 	return !document.NamesAllFields(m.doc, p, c) || !slices.ContainsFunc(p.Fields, patch.IsVersion) && created > m.rank.since

@@ -27,7 +27,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Pending is a resync that a client has yet to answer. It is immutable, because a checkpoint may share it. A nil
@@ -69,7 +69,7 @@ func (r *Pending) AskedAt(timestamp int64) *Pending {
 // WithEdits notes the client's edits that may have no effect yet, because they build on lost state: deltas, and
 // updates to missing components. The answer will have their results. An update of a missing singleton creates the
 // singleton at once, so the answer must not repeat that update. With literal, it does; see [Sender.Literal].
-func (r *Pending) WithEdits(d *document.Document, l *protocol.List, literal bool) *Pending {
+func (r *Pending) WithEdits(d *document.Document, l *wire.List, literal bool) *Pending {
 	if r == nil {
 		return nil
 	}
@@ -77,7 +77,7 @@ func (r *Pending) WithEdits(d *document.Document, l *protocol.List, literal bool
 	for _, p := range patch.Entries(l) {
 		missing := d.Live(p.Key) == nil && (literal || !patch.IsSingleton(p.Key))
 		for _, f := range p.Fields {
-			if p.Exists != protocol.Updates || !missing && f.Delta == nil || len(own) == maxOwn {
+			if p.Exists != wire.Updates || !missing && f.Delta == nil || len(own) == maxOwn {
 				continue
 			}
 			if h := patch.Hash(p.Key, f.Name); !slices.Contains(own, h) {
@@ -89,12 +89,12 @@ func (r *Pending) WithEdits(d *document.Document, l *protocol.List, literal bool
 }
 
 // WithForbidden notes an edit that the rules refuse, so that the edit cannot come back as lost state.
-func (r *Pending) WithForbidden(p *protocol.ComponentPatch) *Pending {
+func (r *Pending) WithForbidden(p *wire.ComponentPatch) *Pending {
 	if r == nil || len(r.Own) == maxOwn {
 		return r
 	}
 	own := slices.Clip(r.Own)
-	if p.Exists != protocol.Updates {
+	if p.Exists != wire.Updates {
 		own = append(own, patch.Hash(p.Key, nil))
 	}
 	for _, f := range p.Fields {

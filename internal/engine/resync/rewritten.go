@@ -2,7 +2,7 @@ package resync
 
 import (
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // An answer has a value of the room for one of two reasons. Someone has written the value again, as by an undo, so it is
@@ -14,7 +14,7 @@ const maxScanned = 1 << 16
 
 // rewritten returns hashes of the fields and whole components that were written again with the room's value. A restricted
 // client proves none, because the correction of a refused edit looks the same.
-func (e *evidence) rewritten(answer *protocol.List) (hashes []uint32) {
+func (e *evidence) rewritten(answer *wire.List) (hashes []uint32) {
 	if earlierLoss := len(e.rank.doc.Gaps) > 0 && e.rank.doc.Gaps[0].After < e.rank.since; !earlierLoss || e.from.MayConfirm != nil {
 		return nil
 	}
@@ -26,7 +26,7 @@ func (e *evidence) rewritten(answer *protocol.List) (hashes []uint32) {
 		}
 		fields := p.Fields
 		if exists := patch.FieldIn(fields, patch.ExistsTrue.Name); exists != nil {
-			fields = []protocol.Field{*exists}
+			fields = []wire.Field{*exists}
 		}
 		for _, f := range fields {
 			if len(hashes) == maxSame || e.own.has(p.Key, f.Name) || e.rank.doc.WrittenAt(c, f.Name) > upto || !e.rank.doc.Value(c, f.Name).EqualInJS(f.Value) {
@@ -42,10 +42,10 @@ func (e *evidence) rewritten(answer *protocol.List) (hashes []uint32) {
 }
 
 // latestUnnamed returns the timestamp of the latest value from before the loss that the answer lacks.
-func (e *evidence) latestUnnamed(answer *protocol.List) (latest int64) {
+func (e *evidence) latestUnnamed(answer *wire.List) (latest int64) {
 	named := map[uint64]bool{}
 	for _, p := range patch.Entries(answer) {
-		named[patch.Hash(p.Key, nil)] = p.Exists != protocol.Updates
+		named[patch.Hash(p.Key, nil)] = p.Exists != wire.Updates
 		for _, f := range p.Fields {
 			named[patch.Hash(p.Key, f.Name)] = true
 		}

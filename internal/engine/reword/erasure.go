@@ -5,7 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // ErasureFilter keeps a client from writing erased content back into a room.
@@ -36,7 +36,7 @@ func (f *ErasureFilter) Filter(d *document.Document, w *patch.Write) {
 // filterOffline drops all offline edits of a client that predates the erasure. Another client may have no timestamp
 // yet, or may have lost its socket while it was being corrected. If such a client writes an erased component, its
 // entries for erased components and erased singletons are dropped.
-func (f *ErasureFilter) filterOffline(d *document.Document, l *protocol.List) (dropped protocol.ComponentPatches) {
+func (f *ErasureFilter) filterOffline(d *document.Document, l *wire.List) (dropped wire.ComponentPatches) {
 	if f.ToDrop = nil; !f.Predates && !writesErased(d, l) {
 		return nil
 	}
@@ -50,7 +50,7 @@ func (f *ErasureFilter) filterOffline(d *document.Document, l *protocol.List) (d
 
 // filterEdit drops the keys that were dropped from the preceding reconnect. A client that predates the erasure also
 // has unsent edits and an undo history. So if its patch writes any erased component, the whole patch is dropped.
-func (f *ErasureFilter) filterEdit(d *document.Document, l *protocol.List) (dropped protocol.ComponentPatches) {
+func (f *ErasureFilter) filterEdit(d *document.Document, l *wire.List) (dropped wire.ComponentPatches) {
 	all := len(f.ToDrop) == maxToDrop || f.Predates && writesErased(d, l)
 	dropped = patch.TakeOut(l, func(key []byte) bool {
 		_, found := slices.BinarySearch(f.ToDrop, patch.Hash(key, nil))
@@ -62,10 +62,10 @@ func (f *ErasureFilter) filterEdit(d *document.Document, l *protocol.List) (drop
 
 // writesErased reports whether l creates or updates a component that is still erased. Singletons do not
 // count, because a client never removes them.
-func writesErased(d *document.Document, l *protocol.List) bool {
-	return d.Record().Erased != 0 && slices.ContainsFunc(l.Patches, func(entries protocol.ComponentPatches) bool {
-		return slices.ContainsFunc(entries, func(p protocol.ComponentPatch) bool {
-			return p.Exists != protocol.Deletes && !patch.IsSingleton(p.Key) && d.IsErased(d.Get(p.Key))
+func writesErased(d *document.Document, l *wire.List) bool {
+	return d.Record().Erased != 0 && slices.ContainsFunc(l.Patches, func(entries wire.ComponentPatches) bool {
+		return slices.ContainsFunc(entries, func(p wire.ComponentPatch) bool {
+			return p.Exists != wire.Deletes && !patch.IsSingleton(p.Key) && d.IsErased(d.Get(p.Key))
 		})
 	})
 }

@@ -16,9 +16,9 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // maxCopied limits the bytes of a stored component or value that are copied into a client's write.
@@ -32,7 +32,7 @@ type Budget func(size int) bool
 // missing. The writer may then show those singletons wrongly, so it is sent them.
 func KeepSingletons(d *document.Document, w *patch.Write, mayCopy Budget) {
 	l, byClient := &w.Document, !w.From(patch.Backend)
-	var reworded protocol.ComponentPatches
+	var reworded wire.ComponentPatches
 	var created map[string]bool // by an earlier patch of the list
 	deletes := false
 	for _, p := range patch.Entries(l) {
@@ -42,28 +42,28 @@ func KeepSingletons(d *document.Document, w *patch.Write, mayCopy Budget) {
 		c, was := d.Get(p.Key), p.Exists
 		missing := (c == nil || !c.IsLive()) && !created[string(p.Key)]
 		switch {
-		case was == protocol.Updates && missing && len(p.Fields) > 0:
+		case was == wire.Updates && missing && len(p.Fields) > 0:
 			createSingleton(d, p, c, byClient)
-		case was != protocol.Deletes:
+		case was != wire.Deletes:
 		case byClient && !missing && len(l.Patches) == 1 && c.FieldsSize() <= maxCopied:
 			if !mayCopy(c.TextSize()) {
 				deletes = true
-				reworded = append(reworded, protocol.ComponentPatch{Key: p.Key})
+				reworded = append(reworded, wire.ComponentPatch{Key: p.Key})
 				continue
 			}
-			p.Exists, p.Fields = protocol.Creates, c.AsFields() // a client's undo deletes singletons, and stores the tombstone
+			p.Exists, p.Fields = wire.Creates, c.AsFields() // a client's undo deletes singletons, and stores the tombstone
 		default:
 			deletes = true
 		}
-		if p.Exists == protocol.Creates {
+		if p.Exists == wire.Creates {
 			created = patch.With(created, p.Key)
 		}
 		if p.Exists != was {
-			reworded = append(reworded, protocol.ComponentPatch{Key: p.Key})
+			reworded = append(reworded, wire.ComponentPatch{Key: p.Key})
 		}
 	}
 	if deletes {
-		patch.Omit(l, func(p protocol.ComponentPatch) bool { return p.Exists == protocol.Deletes && patch.IsSingleton(p.Key) })
+		patch.Omit(l, func(p wire.ComponentPatch) bool { return p.Exists == wire.Deletes && patch.IsSingleton(p.Key) })
 	} else if reworded != nil {
 		patch.Reencode(l)
 	}
@@ -73,14 +73,14 @@ func KeepSingletons(d *document.Document, w *patch.Write, mayCopy Budget) {
 }
 
 // createSingleton makes an update create its singleton. dead is the singleton's tombstone, or nil.
-func createSingleton(d *document.Document, p *protocol.ComponentPatch, dead *document.Component, byClient bool) {
-	p.Exists, p.Fields = protocol.Creates, slices.DeleteFunc(p.Fields, patch.IsExists)
+func createSingleton(d *document.Document, p *wire.ComponentPatch, dead *document.Component, byClient bool) {
+	p.Exists, p.Fields = wire.Creates, slices.DeleteFunc(p.Fields, patch.IsExists)
 	if (dead == nil || d.IsErased(dead)) && byClient {
 		return // clients have the singleton from their initial state, and would migrate it again if it had _exists
 	}
 	p.Fields = append(p.Fields, patch.ExistsTrue)
 	if v := d.Value(dead, []byte(patch.VersionName)); !v.IsZero() && !slices.ContainsFunc(p.Fields, patch.IsVersion) {
-		p.Fields = append(p.Fields, protocol.Field{Name: []byte(patch.VersionName), Value: v.AppendJSON(nil)})
+		p.Fields = append(p.Fields, wire.Field{Name: []byte(patch.VersionName), Value: v.AppendJSON(nil)})
 	}
 }
 
@@ -97,16 +97,16 @@ func PartsAsUpdates(d *document.Document, w *patch.Write) {
 		alive, seen := exists[key]
 		alive = alive || !seen && c != nil
 		deltas := slices.ContainsFunc(p.Fields, patch.IsDelta)
-		if p.Exists == protocol.Creates && alive && (deltas || repeated[key] || !document.NamesAllFields(d, p, c)) {
-			p.Exists, p.Fields, reworded = protocol.Updates, slices.DeleteFunc(p.Fields, patch.IsExists), true
+		if p.Exists == wire.Creates && alive && (deltas || repeated[key] || !document.NamesAllFields(d, p, c)) {
+			p.Exists, p.Fields, reworded = wire.Updates, slices.DeleteFunc(p.Fields, patch.IsExists), true
 		}
 		switch {
 		case needed[key]:
-		case p.Exists == protocol.Creates && deltas, p.Exists == protocol.Updates && slices.ContainsFunc(p.Fields, patch.IsVersion):
+		case p.Exists == wire.Creates && deltas, p.Exists == wire.Updates && slices.ContainsFunc(p.Fields, patch.IsVersion):
 			needed[key], w.ResendWhole = true, append(w.ResendWhole, key)
 		}
-		if p.Exists != protocol.Updates && repeated[key] {
-			exists[key] = p.Exists == protocol.Creates
+		if p.Exists != wire.Updates && repeated[key] {
+			exists[key] = p.Exists == wire.Creates
 		}
 	}
 	if reworded {
@@ -121,20 +121,20 @@ func ClientPartsAsUpdates(d *document.Document, w *patch.Write, mayCopy Budget) 
 	l := &w.Document
 	repeated := repeatedKeys(l)
 	var exists map[string]bool // of the repeated keys, after the earlier patches of the list
-	var reworded protocol.ComponentPatches
+	var reworded wire.ComponentPatches
 	filled := 0 // the bytes of the lists that deltas fill with zeros
 	for _, p := range patch.Entries(l) {
-		if p.Exists == protocol.Updates {
+		if p.Exists == wire.Updates {
 			continue
 		}
 		c := d.Live(p.Key)
 		alive, seen := exists[string(p.Key)]
 		if alive = alive || !seen && c != nil; repeated[string(p.Key)] {
 			exists = patch.With(exists, p.Key)
-			exists[string(p.Key)] = p.Exists == protocol.Creates
+			exists[string(p.Key)] = p.Exists == wire.Creates
 		}
 		partial := alive && (repeated[string(p.Key)] || !document.NamesAllFields(d, p, c))
-		if p.Exists == protocol.Deletes || !partial && !slices.ContainsFunc(p.Fields, patch.IsDelta) {
+		if p.Exists == wire.Deletes || !partial && !slices.ContainsFunc(p.Fields, patch.IsDelta) {
 			continue
 		}
 		size := 0 // of the whole component, besides the entry's own values
@@ -151,8 +151,8 @@ func ClientPartsAsUpdates(d *document.Document, w *patch.Write, mayCopy Budget) 
 		if needsWhole && filled <= maxCopied && mayCopy(size) {
 			w.ResendWhole = append(w.ResendWhole, string(p.Key))
 		}
-		if reworded = append(reworded, protocol.ComponentPatch{Key: p.Key}); alive {
-			p.Exists, p.Fields = protocol.Updates, slices.DeleteFunc(p.Fields, patch.IsExists)
+		if reworded = append(reworded, wire.ComponentPatch{Key: p.Key}); alive {
+			p.Exists, p.Fields = wire.Updates, slices.DeleteFunc(p.Fields, patch.IsExists)
 		}
 	}
 	if reworded != nil {
@@ -169,7 +169,7 @@ func ClientPartsAsUpdates(d *document.Document, w *patch.Write, mayCopy Budget) 
 //
 // The list replaces the object, so the first expansion is not counted against the budget: the message that stored the
 // object was as large. Without that, values would be lost.
-func ExpandDeltasOnObjects(d *document.Document, l *protocol.List, mayCopy Budget) {
+func ExpandDeltasOnObjects(d *document.Document, l *wire.List, mayCopy Budget) {
 	if l.Deltas == 0 {
 		return
 	}
@@ -177,7 +177,7 @@ func ExpandDeltasOnObjects(d *document.Document, l *protocol.List, mayCopy Budge
 	var paid map[string]bool // the stored values of the repeated keys that have had that expansion
 	for _, p := range patch.Entries(l) {
 		earlier := written[string(p.Key)] // the values from the earlier patches of the list
-		if repeated[string(p.Key)] && (earlier == nil || p.Exists == protocol.Deletes) {
+		if repeated[string(p.Key)] && (earlier == nil || p.Exists == wire.Deletes) {
 			earlier = map[string][]byte{}
 			written[string(p.Key)] = earlier
 		}
@@ -194,11 +194,11 @@ func ExpandDeltasOnObjects(d *document.Document, l *protocol.List, mayCopy Budge
 					}
 					paid = patch.With(paid, field)
 				}
-				if base.IsZero() && p.Exists != protocol.Deletes && d.Live(p.Key) != nil {
+				if base.IsZero() && p.Exists != wire.Deletes && d.Live(p.Key) != nil {
 					base = value.Of("{}")
 				}
 				if list, ok := base.ApplyToObject(f.Delta); ok {
-					*f, expanded = protocol.Field{Name: f.Name, Value: list}, true
+					*f, expanded = wire.Field{Name: f.Name, Value: list}, true
 				}
 			}
 			if earlier != nil {
@@ -212,7 +212,7 @@ func ExpandDeltasOnObjects(d *document.Document, l *protocol.List, mayCopy Budge
 }
 
 // repeatedKeys maps each key in l to whether several patches name it.
-func repeatedKeys(l *protocol.List) map[string]bool {
+func repeatedKeys(l *wire.List) map[string]bool {
 	if len(l.Patches) < 2 {
 		return nil
 	}
@@ -228,20 +228,20 @@ func repeatedKeys(l *protocol.List) map[string]bool {
 // rules. It moves them from the message's list of corrections to w.CorrectFields. Other clients would reset such a
 // field if a whole component lacked it, so a whole component gets the document's value instead.
 func AdoptRefusedFields(d *document.Document, w *patch.Write, mayCopy Budget) {
-	refused := map[string][]protocol.Field{}
+	refused := map[string][]wire.Field{}
 	for _, p := range patch.Entries(&w.Correct) {
 		if len(p.Fields) > 1 && string(p.Fields[0].Name) == string(rules.OnlyFields.Name) {
-			w.CorrectFields = append(w.CorrectFields, protocol.ComponentPatch{Key: p.Key, Fields: p.Fields[1:]})
+			w.CorrectFields = append(w.CorrectFields, wire.ComponentPatch{Key: p.Key, Fields: p.Fields[1:]})
 			refused[string(p.Key)], p.Key = p.Fields[1:], nil
 		}
 	}
 	if len(refused) == 0 {
 		return
 	}
-	patch.Omit(&w.Correct, func(p protocol.ComponentPatch) bool { return p.Key == nil })
+	patch.Omit(&w.Correct, func(p wire.ComponentPatch) bool { return p.Key == nil })
 	for _, p := range patch.Entries(&w.Document) {
 		c, fields := d.Live(p.Key), refused[string(p.Key)]
-		if c == nil || p.Exists != protocol.Creates || fields == nil {
+		if c == nil || p.Exists != wire.Creates || fields == nil {
 			continue
 		}
 		has := map[string]bool{}
@@ -250,7 +250,7 @@ func AdoptRefusedFields(d *document.Document, w *patch.Write, mayCopy Budget) {
 		}
 		for _, f := range fields {
 			if v := d.Value(c, f.Name); !has[string(f.Name)] && !v.IsZero() && v.Len() <= maxCopied && mayCopy(len(f.Name)+v.Len()) {
-				p.Fields = append(slices.Clip(p.Fields), protocol.Field{Name: f.Name, Value: v.AppendJSON(nil)})
+				p.Fields = append(slices.Clip(p.Fields), wire.Field{Name: f.Name, Value: v.AppendJSON(nil)})
 			}
 		}
 		delete(refused, string(p.Key))

@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Plan returns the plan for [Rebase], and the keys of the components that do not get back their state before the
@@ -32,9 +32,9 @@ func (u *Planner) PlanSize() int { return max(0, u.size-(document.PerField-len("
 // several times the memory of their text.
 type planPatch [][]byte
 
-func (p planPatch) with(entry protocol.ComponentPatch, first bool) planPatch {
+func (p planPatch) with(entry wire.ComponentPatch, first bool) planPatch {
 	const pieceBytes = 64 << 10
-	list := patch.Encode([]protocol.ComponentPatches{{entry}})
+	list := patch.Encode([]wire.ComponentPatches{{entry}})
 	if len(p[len(p)-1]) > pieceBytes {
 		p = append(p, make([]byte, 0, pieceBytes+pieceBytes/8))
 	}
@@ -135,21 +135,21 @@ func (u *Planner) finalValues(c *component) (values map[string]value.Value, lost
 }
 
 // entries returns the two entries of the plan for a component.
-func (u *Planner) entries(c *component, values map[string]value.Value) (write, removal protocol.ComponentPatch) {
+func (u *Planner) entries(c *component, values map[string]value.Value) (write, removal wire.ComponentPatch) {
 	write.Key, removal.Key = []byte(c.key), []byte(c.key)
 	live := u.doc.Live(write.Key)
 	if values == nil && live != nil {
 		write.Fields = patch.ExistsFalse
 	} else if values != nil && live == nil {
-		write.Fields = []protocol.Field{patch.ExistsTrue}
+		write.Fields = []wire.Field{patch.ExistsTrue}
 	}
 	for _, field := range patch.SortedKeys(values) {
 		switch v := values[field]; {
 		case v.Equal(u.valueOf(live, field)):
 		case v.IsZero():
-			removal.Fields = append(removal.Fields, protocol.Field{Name: []byte(field), Value: []byte("0")})
+			removal.Fields = append(removal.Fields, wire.Field{Name: []byte(field), Value: []byte("0")})
 		default:
-			write.Fields = append(write.Fields, protocol.Field{Name: []byte(field), Value: v.AppendJSON(nil)})
+			write.Fields = append(write.Fields, wire.Field{Name: []byte(field), Value: v.AppendJSON(nil)})
 		}
 	}
 	return write, removal

@@ -6,9 +6,9 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/internal/rules"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Planner follows a room's history and works out what the document would hold without the selected changes.
@@ -112,7 +112,7 @@ func (u *Planner) Follow(c *document.Change, selected bool) error {
 			t = &touch{before: u.doc.Live(p.Key)}
 			touches[string(p.Key)] = t
 		}
-		t.whole = t.whole || p.Exists != protocol.Updates || t.before == nil
+		t.whole = t.whole || p.Exists != wire.Updates || t.before == nil
 		for _, f := range p.Fields {
 			if !patch.IsExists(f) && t.before != nil { // a creation is compared whole
 				t.changed = append(t.changed, string(f.Name))

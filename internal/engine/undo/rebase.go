@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // ErrNoPlan means that a text is not the result of [Planner.Plan].
@@ -46,11 +46,11 @@ func Rebase(d *document.Document, plan []byte, options Options) (Result, error) 
 		switch {
 		case options.SkipAll:
 			o.skips = true
-		case p.Exists == protocol.Deletes:
+		case p.Exists == wire.Deletes:
 			if o.skips = c != nil && adopted[patch.GroupOf(key)]; !o.skips {
 				o.to = nil
 			}
-		case p.Exists == protocol.Creates:
+		case p.Exists == wire.Creates:
 			if o.skips = written || c != nil || removed[patch.GroupOf(key)]; !o.skips {
 				o.to, _ = withFields(document.Missing(key), p.Fields, nil, since)
 			}
@@ -190,10 +190,10 @@ func keepReferences(d *document.Document, outcomes []outcome, removed map[string
 
 // entitiesTouched finds the entities that were changed after since. An entity is adopted if it has a new component,
 // or if a component that the plan deletes was written. An entity is removed if its last component was deleted.
-func entitiesTouched(d *document.Document, plan protocol.ComponentPatches, since int64) (adopted, removed map[string]bool) {
+func entitiesTouched(d *document.Document, plan wire.ComponentPatches, since int64) (adopted, removed map[string]bool) {
 	adopted, removed = map[string]bool{}, map[string]bool{}
 	for _, p := range plan {
-		if c := d.Live(p.Key); p.Exists == protocol.Deletes && c != nil && c.WrittenAfter(since) {
+		if c := d.Live(p.Key); p.Exists == wire.Deletes && c != nil && c.WrittenAfter(since) {
 			adopted[patch.GroupOf(c.Key)] = true
 		}
 	}
@@ -219,13 +219,13 @@ func entitiesTouched(d *document.Document, plan protocol.ComponentPatches, since
 
 // versionConflict reports whether the writes to c after since may be of another schema version than the given
 // fields: c was written whole, or either side sets _version.
-func versionConflict(d *document.Document, c *document.Component, fields []protocol.Field, since int64) bool {
+func versionConflict(d *document.Document, c *document.Component, fields []wire.Field, since int64) bool {
 	return d.WrittenAt(c, patch.ExistsTrue.Name) > since || d.WrittenAt(c, []byte(patch.VersionName)) > since || slices.ContainsFunc(fields, patch.IsVersion)
 }
 
 // withFields returns a copy of c with some fields set and others removed. It leaves the fields that were written
 // after since, and skips reports whether that made a difference.
-func withFields(c *document.Component, set, remove []protocol.Field, since int64) (_ *document.Component, skips bool) {
+func withFields(c *document.Component, set, remove []wire.Field, since int64) (_ *document.Component, skips bool) {
 	fields := make([]document.Field, 0, c.Len()+len(set))
 	position := map[string]int{}
 	for f := range c.Fields() {

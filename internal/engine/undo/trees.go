@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/internal/rules"
 )
 
 // maxDepth bounds the climb through a tree, which would otherwise take quadratic time for a long chain.

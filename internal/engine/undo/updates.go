@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // AsUpdates rewords a revert's patches, which write components whole so that clients migrate them. A whole component
@@ -21,7 +21,7 @@ func AsUpdates(d *document.Document, patches []byte) []byte {
 	fills := d.Record().Fills
 	for _, p := range patch.Entries(&m.Document) {
 		c := d.Live(p.Key)
-		if c == nil || p.Exists != protocol.Creates || !document.NamesAllFields(d, p, c) {
+		if c == nil || p.Exists != wire.Creates || !document.NamesAllFields(d, p, c) {
 			continue
 		}
 		whole := d.WrittenAt(c, patch.ExistsTrue.Name)
@@ -29,11 +29,11 @@ func AsUpdates(d *document.Document, patches []byte) []byte {
 		if !resent && (len(d.Gaps) == 0 || whole > d.Gaps[len(d.Gaps)-1].After) {
 			continue
 		}
-		changed := slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool {
+		changed := slices.DeleteFunc(slices.Clone(p.Fields), func(f wire.Field) bool {
 			return patch.IsExists(f) || d.Value(c, f.Name).Equal(value.Of(string(f.Value)))
 		})
-		if !slices.ContainsFunc(changed, func(f protocol.Field) bool { return patch.IsVersion(f) || d.WrittenAt(c, f.Name) <= whole }) {
-			p.Exists, p.Fields = protocol.Updates, changed
+		if !slices.ContainsFunc(changed, func(f wire.Field) bool { return patch.IsVersion(f) || d.WrittenAt(c, f.Name) <= whole }) {
+			p.Exists, p.Fields = wire.Updates, changed
 		}
 	}
 	return patch.Encode(m.Document.Patches)

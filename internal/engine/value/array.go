@@ -8,7 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // array holds a buffer field: a JSON array to which deltas are applied. Its elements are stored
@@ -187,7 +187,7 @@ func refill(old, b []byte) []byte {
 
 // apply returns the array after the delta: a itself if epoch owns it.
 // Elements beyond the old end that no run writes to become copies of filler's.
-func (a *array) apply(d *protocol.Delta, filler *chunk, epoch uint64) *array {
+func (a *array) apply(d *wire.Delta, filler *chunk, epoch uint64) *array {
 	if a.epoch != epoch {
 		a = &array{epoch: epoch, chunks: append(make([]*chunk, 0, len(a.chunks)+1), a.chunks...), n: a.n, size: a.size, memory: a.memory}
 	}

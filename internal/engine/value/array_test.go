@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // plainApply applies a delta to a plain list.
-func plainApply(old []string, d *protocol.Delta, filler string) []string {
+func plainApply(old []string, d *wire.Delta, filler string) []string {
 	out := make([]string, d.Len)
 	for i := copy(out, old); i < d.Len; i++ {
 		out[i] = filler
@@ -67,12 +67,12 @@ func TestArrayAgainstAPlainList(t *testing.T) {
 				old = append(old, kept{a, arrayText(a)})
 				epoch++
 			}
-			delta := &protocol.Delta{Len: enginetest.Pick(d, lengths...)}
+			delta := &wire.Delta{Len: enginetest.Pick(d, lengths...)}
 			if d.Roll(3) == 0 {
 				delta.Len = max(0, a.n+d.Roll(5)-2)
 			}
 			for range d.Roll(5) {
-				r := protocol.Run{Offset: int64(enginetest.Pick(d, -1<<52, -200, -3, -1, 0, 1, 100, 126, 127, 128, 129, 255, 256, a.n-1, a.n, delta.Len-1, delta.Len, 1<<52))}
+				r := wire.Run{Offset: int64(enginetest.Pick(d, -1<<52, -200, -3, -1, 0, 1, 100, 126, 127, 128, 129, 255, 256, a.n-1, a.n, delta.Len-1, delta.Len, 1<<52))}
 				for range d.Roll(enginetest.Pick(d, 3, 10, 256)) {
 					r.Values = append(r.Values, []byte(enginetest.Pick(d, `1`, `-2.5`, `"a,b"`, `[0,[1]]`, `null`, `123456789012`, longText)))
 				}
@@ -122,13 +122,13 @@ func TestDeltaOnOtherValues(t *testing.T) {
 		`"\ud83dx\ude00long…"`: `["\ud83d",5,"\ude00","l"]`,
 		`"\\\/"`:               `["\\",5,0,0]`,
 	} {
-		delta := &protocol.Delta{Len: 4, Runs: []protocol.Run{{Offset: 1, Values: [][]byte{[]byte("5")}}}}
+		delta := &wire.Delta{Len: 4, Runs: []wire.Run{{Offset: 1, Values: [][]byte{[]byte("5")}}}}
 		v, _ := Value{raw: old}.ApplyDelta(delta, MaxUnwritten, 1)
 		if got := string(v.AppendJSON(nil)); got != want || v.Len() != len(want) {
 			t.Errorf("%s becomes %s, want %s (len %d)", old, got, want, v.Len())
 		}
 		// Apply another delta, now that the value is a list.
-		v, _ = v.ApplyDelta(&protocol.Delta{Len: 6}, MaxUnwritten, 2)
+		v, _ = v.ApplyDelta(&wire.Delta{Len: 6}, MaxUnwritten, 2)
 		if got := string(v.AppendJSON(nil)); got != want[:len(want)-1]+",0,0]" {
 			t.Errorf("%s becomes %s", old, got)
 		}
@@ -137,7 +137,7 @@ func TestDeltaOnOtherValues(t *testing.T) {
 
 // The cost of a short delta must not depend on the value's length.
 func TestDeltaOnALongValueCostsItsOwnLength(t *testing.T) {
-	delta := &protocol.Delta{Len: 2}
+	delta := &wire.Delta{Len: 2}
 	for name, raw := range map[string]string{
 		"text": `"` + strings.Repeat("x", 100_000) + `"`,
 		"list": "[0" + strings.Repeat(",0", 100_000) + "]",
@@ -153,7 +153,7 @@ func TestDeltaDoesNotCopyALongValue(t *testing.T) {
 	for _, raw := range []string{`"` + strings.Repeat(`\n`, 1<<20) + `"`, strings.Repeat("9", 2<<20)} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		Value{raw: raw}.ApplyDelta(&protocol.Delta{Len: 2}, MaxUnwritten, 1)
+		Value{raw: raw}.ApplyDelta(&wire.Delta{Len: 2}, MaxUnwritten, 1)
 		runtime.ReadMemStats(&after)
 		if n := after.TotalAlloc - before.TotalAlloc; n > 1<<20 {
 			t.Errorf("%.5s…: %d bytes allocated", raw, n)
@@ -162,8 +162,8 @@ func TestDeltaDoesNotCopyALongValue(t *testing.T) {
 }
 
 func TestReplaceFreesMemory(t *testing.T) {
-	a := (&array{epoch: 1}).apply(&protocol.Delta{Len: 1, Runs: []protocol.Run{{Values: [][]byte{append(append([]byte{'"'}, bytes.Repeat([]byte("x"), 1<<20)...), '"')}}}}, zeros, 1)
-	a = a.apply(&protocol.Delta{Len: 1, Runs: []protocol.Run{{Values: [][]byte{[]byte("1")}}}}, zeros, 1)
+	a := (&array{epoch: 1}).apply(&wire.Delta{Len: 1, Runs: []wire.Run{{Values: [][]byte{append(append([]byte{'"'}, bytes.Repeat([]byte("x"), 1<<20)...), '"')}}}}, zeros, 1)
+	a = a.apply(&wire.Delta{Len: 1, Runs: []wire.Run{{Values: [][]byte{[]byte("1")}}}}, zeros, 1)
 	if c := cap(a.chunks[0].text); c > 64<<10 {
 		t.Errorf("one digit takes %d bytes", c)
 	}
@@ -171,8 +171,8 @@ func TestReplaceFreesMemory(t *testing.T) {
 
 // All rooms share the filler chunks, so no delta may write into them.
 func TestDeltaOnObjectLeavesOtherArraysAlone(t *testing.T) {
-	list, _ := Of("{}").ApplyToObject(&protocol.Delta{Len: 2, Runs: []protocol.Run{{Offset: 1, Values: [][]byte{[]byte("5")}}}})
-	other, _ := Value{}.ApplyDelta(&protocol.Delta{Len: 4}, MaxUnwritten, 1)
+	list, _ := Of("{}").ApplyToObject(&wire.Delta{Len: 2, Runs: []wire.Run{{Offset: 1, Values: [][]byte{[]byte("5")}}}})
+	other, _ := Value{}.ApplyDelta(&wire.Delta{Len: 4}, MaxUnwritten, 1)
 	if got := string(other.AppendJSON(list)); got != "[0,5][0,0,0,0]" {
 		t.Errorf("the two lists are %s", got)
 	}

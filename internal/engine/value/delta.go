@@ -11,7 +11,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // MaxUnwritten limits how many zeros a delta may add without a run writing to them. Otherwise a few
@@ -30,7 +30,7 @@ const MaxUnwritten = 1024
 //
 // It returns false if the result would have too many elements that come from neither the delta nor
 // the old array; see MaxUnwritten.
-func (v Value) ApplyDelta(d *protocol.Delta, maxUnwritten int, epoch uint64) (_ Value, ok bool) {
+func (v Value) ApplyDelta(d *wire.Delta, maxUnwritten int, epoch uint64) (_ Value, ok bool) {
 	if !v.Accepts(d, maxUnwritten) {
 		return v, false
 	}
@@ -52,7 +52,7 @@ const FewUnwritten = 16
 
 // ApplyToObject returns the JSON of the list that results if v is an object with the members "0", "1" and so on, which is
 // how JSON encodes a typed array. Otherwise ok is false.
-func (v Value) ApplyToObject(d *protocol.Delta) (list []byte, ok bool) {
+func (v Value) ApplyToObject(d *wire.Delta) (list []byte, ok bool) {
 	var members map[int]json.RawMessage
 	if !strings.HasPrefix(v.raw, "{") || json.Unmarshal([]byte(v.raw), &members) != nil {
 		return nil, false
@@ -68,7 +68,7 @@ func (v Value) ApplyToObject(d *protocol.Delta) (list []byte, ok bool) {
 }
 
 // Accepts reports whether d adds no more than the given number of unwritten elements to v.
-func (v Value) Accepts(d *protocol.Delta, maxUnwritten int) bool {
+func (v Value) Accepts(d *wire.Delta, maxUnwritten int) bool {
 	n := 0
 	if v.arr != nil {
 		n = v.arr.n
@@ -82,7 +82,7 @@ func (v Value) Accepts(d *protocol.Delta, maxUnwritten int) bool {
 
 // SurelyAccepts reports whether d is certain not to leave too many unwritten elements. stays
 // indicates that v will not change before d is applied.
-func (v Value) SurelyAccepts(d *protocol.Delta, stays bool) bool {
+func (v Value) SurelyAccepts(d *wire.Delta, stays bool) bool {
 	n := 0
 	if v.arr != nil && stays {
 		n = v.arr.n
@@ -96,15 +96,15 @@ func (v Value) SurelyAccepts(d *protocol.Delta, stays bool) bool {
 
 // mayApply reports whether applying d to n elements adds no more than limit unwritten elements. The limit is lower if
 // the filler is longer than a zero.
-func mayApply(d *protocol.Delta, n int, filler *chunk, limit int) bool {
+func mayApply(d *wire.Delta, n int, filler *chunk, limit int) bool {
 	limit = limit * len("0,") / int(filler.lens[0]+1)
 	return d.Len-n <= limit || unwritten(d, int64(n)) <= int64(limit)
 }
 
 // unwritten counts the elements at or after from that no run of d writes to.
-func unwritten(d *protocol.Delta, from int64) (n int64) {
+func unwritten(d *wire.Delta, from int64) (n int64) {
 	runs := d.Runs
-	byOffset := func(a, b protocol.Run) int { return cmp.Compare(a.Offset, b.Offset) }
+	byOffset := func(a, b wire.Run) int { return cmp.Compare(a.Offset, b.Offset) }
 	if !slices.IsSortedFunc(runs, byOffset) {
 		runs = slices.Clone(runs) // their order decides which run wins
 		slices.SortFunc(runs, byOffset)
@@ -171,7 +171,7 @@ func characterLen[T string | []byte](s T) int {
 // units yields the UTF-16 units of a JSON string, each as a JSON string.
 func units(text []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		canonical := protocol.Canonical(text)
+		canonical := wire.Canonical(text)
 		for s := canonical[1 : len(canonical)-1]; len(s) > 0; {
 			n := characterLen(s)
 			if char, size := utf8.DecodeRune(s[:n]); char > 0xFFFF && size == n {

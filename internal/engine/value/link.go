@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // The server knows no schema, so it takes any string that equals an entity's id to name that entity.
@@ -50,7 +50,7 @@ func Strings(text string) iter.Seq[string] {
 				continue
 			}
 			if strings.IndexByte(name, '\\') >= 0 {
-				name = string(protocol.Canonical([]byte(name)))
+				name = string(wire.Canonical([]byte(name)))
 			}
 			if !yield(name[:len(name)-1]) {
 				return

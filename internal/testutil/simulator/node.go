@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/authz/jwtauth"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/roomhttp"
 	"github.com/weftsync/weft/room/rulesfile"
 	"github.com/weftsync/weft/store"
@@ -77,7 +77,7 @@ func (n *node) stop() error {
 	if n.rooms == nil {
 		return nil
 	}
-	err := n.rooms.CloseAll(n.ctx, protocol.CloseRestart)
+	err := n.rooms.CloseAll(n.ctx, wire.CloseRestart)
 	for id := range n.closers {
 		n.close(id)
 	}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/room"
 )
 

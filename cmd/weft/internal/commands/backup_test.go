@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/roomhttp"

@@ -7,8 +7,8 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )

@@ -13,8 +13,8 @@ import (
 
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/internal/trace"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/trace"
 )
 
 func (p program) nodes() cli.Command {

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/authz/apikeys"
-	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/room"

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room/budget"
 )
 
 // testClients opens connections to a listener for the length of a test.

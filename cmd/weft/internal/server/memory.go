@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/assembly"
+	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room/budget"
 )
 
 const (

@@ -26,7 +26,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/room/span"
+	"github.com/weftsync/weft/internal/span"
 )
 
 // telemetry exports edit spans and all of /metrics to OpenTelemetry. The destination and volume

@@ -4,10 +4,11 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/internal/assembly"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -78,7 +79,7 @@ func (b *standby) Connect(ctx context.Context, id string, o room.ConnectOptions)
 	b.requestRooms(ctx)
 	switch rooms := b.rooms.Load(); {
 	case rooms == nil:
-		return nil, closeError{Code: protocol.CodeTryLater, Reason: "another node has the rooms"}
+		return nil, closeError{Code: wire.CodeTryLater, Reason: "another node has the rooms"}
 	case b.revoked.Holds(o.Client, o.Grant): // the previous node took revocations until it handed over
 		return nil, closeError(assembly.CloseRevoked)
 	default:

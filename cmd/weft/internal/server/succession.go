@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/internal/assembly"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"

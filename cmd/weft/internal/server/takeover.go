@@ -10,10 +10,10 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
 	"github.com/weftsync/weft/internal/assembly"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
