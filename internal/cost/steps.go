@@ -36,13 +36,17 @@ func (s Shape) Parsed() int {
 const logCopies = 2
 
 // Restore returns what a room takes to apply the components as one change, whose text it has built itself. It first has
-// the parsed patches and the frame for the clients, and later the copies for its storage.
-func (s Shape) Restore() int { return s.Stored() + s.Bytes + max(s.Parsed(), (1+logCopies)*s.Bytes) }
+// the parsed patches, and later their text, the frame for the clients and the copies for its storage.
+func (s Shape) Restore() int { return s.Stored() + max(s.Parsed(), (2+logCopies)*s.Bytes) }
 
-// Write is like [Shape.Restore] for any other change. The history keeps a copy of it, and the answer accounts for its keys.
+// Revert is like [Shape.Restore] for keys that the room has already, if only as tombstones.
+func (s Shape) Revert() int { return s.Restore() - perKey*s.Keys }
+
+// Write is like [Shape.Restore] for any other change. It stays parsed beside its frame, the history keeps a copy of it,
+// and the answer accounts for its keys.
 func (s Shape) Write() int {
 	const perAnswered = 200
-	return s.Restore() + s.Bytes + perAnswered*s.Keys
+	return s.Stored() + max(s.Parsed(), (1+logCopies)*s.Bytes) + 2*s.Bytes + perAnswered*s.Keys
 }
 
 // Inspect returns what it takes to check the components as patches against the rules, if every field breaks them.
@@ -69,7 +73,7 @@ func (s Shape) Touch() int {
 
 // Follow returns what the planner of a revert takes to apply the components as one change, and to record it.
 func (s Shape) Follow() int {
-	const perTouch, perHistory, perDeletion, perWrite = 150, 1200, 650, 40
+	const perTouch, perHistory, perDeletion, perWrite = 150, 900, 400, 40
 	histories := perHistory*(s.Keys-s.deletions) + perDeletion*s.deletions + perWrite*s.Fields
 	return max(s.Replay()+perTouch*s.Keys, s.Stored()+histories)
 }

@@ -116,6 +116,8 @@ func (w work) in(room meta.Info) int {
 		return w.document.Create()
 	case w.kind == request.AskWrite:
 		return w.shape.Write()
+	case w.kind == request.AskRevert:
+		return w.shape.Revert()
 	case w.kind == request.AskRestore && w.keys == 0:
 		return bytes + perDeletedKey*max(0, room.Keys-w.shape.Keys)
 	case w.kind == request.AskRestore:

@@ -16,14 +16,18 @@ func (w *write) commit() bool {
 	s := w.room
 	w.distrustNewRoom()
 	s.views.BeforeCommit(&w.Write, w.session.viewOrNil())
+	appliedForServer := false
 	switch {
 	case w.refusal != nil || !w.HasPatches():
 	case w.session != nil:
 		s.views.AfterCommit(&w.Write, w.commitForClient())
 	default:
-		s.views.AfterCommit(&w.Write, w.commitForServer())
+		appliedForServer = w.applyForServer()
+		s.views.AfterCommit(&w.Write, appliedForServer)
 	}
-	w.flagAffectedSelections()
+	if w.flagAffectedSelections(); appliedForServer {
+		w.broadcastForServer()
+	}
 	if w.refusal != nil && w.session != nil && !w.survivesRefusal() {
 		w.session.close(*w.refusal)
 	}
@@ -52,7 +56,7 @@ func (w *write) commitForClient() (applied bool) {
 	return true
 }
 
-func (w *write) commitForServer() (applied bool) {
+func (w *write) applyForServer() (applied bool) {
 	s, l := w.room, &w.Document
 	if w.removals != nil {
 		if !s.limits.has(withLaterLinksKept) {
@@ -65,8 +69,15 @@ func (w *write) commitForServer() (applied bool) {
 		return false
 	}
 	l.Raw = s.doc.ResendWhole(l.Raw, w.ResendWhole)
-	s.out.Broadcast("", wire.Broadcast(wire.AppendQuoted(nil, cmp.Or(w.client, "server")), l.Raw, nil, s.doc.Timestamp()))
 	return true
+}
+
+func (w *write) broadcastForServer() {
+	s, l := w.room, &w.Document
+	if w.restores {
+		clear(l.Patches) // a whole board is not in memory both parsed and as a frame
+	}
+	s.out.Broadcast("", wire.Broadcast(wire.AppendQuoted(nil, cmp.Or(w.client, "server")), l.Raw, nil, s.doc.Timestamp()))
 }
 
 // applyWithinLimits applies the write to the document and to its client's presence, and reports whether the write

@@ -26,7 +26,7 @@ func (p *planner) document(ctx context.Context, o Outline, at Moment, copies int
 
 // affordJump is [planner.afford] for [undo.Planner.Jump], which compares every key of both documents.
 func (p *planner) affordJump(ctx context.Context, to *Snapshot, selected bool) error {
-	const perCompared, perHistory = 600, 650
+	const perCompared, perHistory = 480, 300
 	keys, _ := p.undo.Len()
 	keys = max(keys, to.Len())
 	more := perCompared * keys

@@ -24,14 +24,6 @@ type component struct {
 	pin     int64
 }
 
-// componentAt returns the histories of a key, or nil if the key has none.
-func (u *Planner) componentAt(key string) *component {
-	if e := u.entities[patch.GroupOf(key)]; e != nil {
-		return e.components[key]
-	}
-	return nil
-}
-
 // history returns the latest write to a field.
 func (u *Planner) history(c *component, field string) *write {
 	if w := c.fields[field]; w != nil {
@@ -84,10 +76,7 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 }
 
 func (u *Planner) recordExistence(c *component, t *touch, by *change) {
-	w := c.existence.followedBy(by, existence(t.after != nil), value.Value{})
-	if by.undoes() || c.existence.first > u.floor {
-		w.findBack(u.gone)
-	}
+	w := u.flip(&u.componentFlip, c.existence, by, t.after != nil, by.undoes() || c.existence.first > u.floor)
 	c.existence, u.size = w, u.size+document.PerField
 	if c.base == nil {
 		c.base = t.after

@@ -146,8 +146,8 @@ func (s *pinSolver) keepLaterIncarnation(c *component) {
 	for _, other := range c.entity.components { // all at once, or a large entity takes quadratic time
 		adopted = max(adopted, other.adoptedLater())
 	}
-	for _, key := range patch.SortedKeys(c.entity.components) {
-		if other := c.entity.components[key]; other.isNew() {
+	for _, other := range c.entity.components {
+		if other.isNew() {
 			s.raise(other, adopted)
 		} else if !other.survives() {
 			s.raise(other, cmp.Or(other.adoptedLater(), adopted))

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
@@ -21,7 +22,7 @@ func (u *Planner) Plan() (text []byte, skipped []string) {
 			writes, removals, first = writes.with(write, first), removals.with(removal, first), false
 		}
 	})
-	u.entities = nil // their memory serves to join the text
+	u.entities, u.components = nil, nil // their memory serves to join the text
 	return bytes.Join(slices.Concat(writes, removals, planPatch{[]byte("}]")}), nil), skipped
 }
 
@@ -45,13 +46,12 @@ func (p planPatch) with(entry wire.ComponentPatch, first bool) planPatch {
 
 // decide sets all pins, and passes each component with its [Planner.finalValues] to take.
 func (u *Planner) decide(take func(*component, map[string]value.Value)) (skipped []string) {
-	var all []*component
+	all := make([]*component, 0, len(u.components))
 	for _, name := range patch.SortedKeys(u.entities) {
 		e := u.entities[name]
 		u.pinEntity(e)
-		for _, key := range patch.SortedKeys(e.components) {
-			all = append(all, e.components[key])
-		}
+		slices.SortFunc(e.components, func(a, b *component) int { return cmp.Compare(a.key, b.key) })
+		all = append(all, e.components...)
 	}
 	u.solvePins(all)
 	for _, c := range all {

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
@@ -15,15 +16,19 @@ import (
 // It keeps one document. It also keeps the histories of an entity's components, once a selected change has touched
 // that entity or an entity that it refers to. A write that changes no value is ignored.
 type Planner struct {
-	doc      *document.Document
-	rules    *rules.Set
-	entities map[string]*entity
-	size     int   // of the histories, roughly in bytes of JSON
-	floor    int64 // changes up to this timestamp belong to an earlier room with the same id
+	doc        *document.Document
+	rules      *rules.Set
+	entities   map[string]*entity
+	components map[string]*component // those that have histories, by key
+	size       int                   // of the histories, roughly in bytes of JSON
+	floor      int64                 // changes up to this timestamp belong to an earlier room with the same id
 
-	components, writes int // how many of them the histories have, for [Planner.Memory]
-	deletedFields      int // of the deleted components that size counts
-	widest             int // the most fields that a component has had
+	// The latest writes to the existence of an entity and of a component; see [Planner.flip].
+	entityFlip, componentFlip *write
+
+	writes        int // how many the histories have, for [Planner.Memory]
+	deletedFields int // of the deleted components that size counts
+	widest        int // the most fields that a component has had
 
 	lastRevert *document.Change // see repeat.go
 }
@@ -32,7 +37,7 @@ type Planner struct {
 type entity struct {
 	live       int // the number of its components
 	existence  *write
-	components map[string]*component // those that have histories, by key
+	components []*component // those that have histories; [Planner.decide] sorts them by key
 
 	edited     *change        // the latest change, other than a recomputation
 	moved      *change        // the latest of those changes that can reroute an arrow
@@ -57,7 +62,7 @@ func (t *touch) flips() bool { return (t.before == nil) != (t.after == nil) }
 
 // NewPlanner returns a planner that begins at the empty document. The rules, which may be nil, define arrows and trees.
 func NewPlanner(set *rules.Set) *Planner {
-	return &Planner{doc: document.New(), rules: set, entities: map[string]*entity{}}
+	return &Planner{doc: document.New(), rules: set, entities: map[string]*entity{}, components: map[string]*component{}}
 }
 
 // Timestamp is the timestamp that u has reached.
@@ -68,8 +73,8 @@ func (u *Planner) Size() (doc, earlier int) { return u.doc.Size(), u.size }
 
 // Memory estimates the heap that the planner takes, in bytes.
 func (u *Planner) Memory() int {
-	const perEntity, perComponent, perWrite = 250, 450, 200
-	return u.doc.ResidentMemory() + u.size + perEntity*len(u.entities) + perComponent*u.components + perWrite*u.writes
+	const perEntity, perComponent, perWrite = 160, 130, 200
+	return u.doc.ResidentMemory() + u.size + perEntity*len(u.entities) + perComponent*len(u.components) + perWrite*u.writes
 }
 
 // Scratch estimates the bytes that any step takes while it is at one component.
@@ -79,18 +84,16 @@ func (u *Planner) Scratch() int {
 }
 
 // Len returns the number of keys in the planner's document, and how many of them have histories.
-func (u *Planner) Len() (keys, histories int) { return u.doc.Len(), u.components }
+func (u *Planner) Len() (keys, histories int) { return u.doc.Len(), len(u.components) }
 
 // Shrink forgets the values of the components that selected changes have both created and deleted, with no foreign
 // work on their entity. Those components cannot come back, so a component that needs them is skipped.
 func (u *Planner) Shrink() {
-	for _, e := range u.entities {
-		for _, c := range e.components {
-			if !e.shared && !c.existence.isSet() && c.existence.lastEffectiveForeign() == absent {
-				u.grow(c, -c.size)
-				u.writes -= len(c.fields)
-				c.base, c.fields, c.pin = nil, nil, c.existence.first
-			}
+	for _, c := range u.components {
+		if !c.entity.shared && !c.existence.isSet() && c.existence.lastEffectiveForeign() == absent {
+			u.grow(c, -c.size)
+			u.writes -= len(c.fields)
+			c.base, c.fields, c.pin = nil, nil, c.existence.first
 		}
 	}
 }
@@ -155,8 +158,9 @@ func (u *Planner) Jump(to *document.Snapshot, selected bool) {
 func (u *Planner) note(by *change, touches map[string]*touch, refers bool) {
 	touched := map[string][]*touch{}
 	for key, t := range touches {
-		if t.key, t.after = key, u.doc.Live([]byte(key)); t.before != nil || t.after != nil {
-			touched[patch.GroupOf(key)] = append(touched[patch.GroupOf(key)], t)
+		if t.after = u.doc.Live([]byte(key)); t.before != nil || t.after != nil {
+			t.key = cmp.Or(t.after, t.before).Key // the document's string, so that no copy is kept
+			touched[patch.GroupOf(t.key)] = append(touched[patch.GroupOf(t.key)], t)
 		}
 		if t.after != nil {
 			u.widest = max(u.widest, t.after.Len())
@@ -222,10 +226,20 @@ func (u *Planner) noteExistence(name string, parts []*touch, by *change) {
 		if lives && e.existence != absent { // the document's size covers an entity's first incarnation
 			u.size += document.PerField
 		}
-		if e.existence = e.existence.followedBy(by, existence(lives), value.Value{}); by.undoes() {
-			e.existence.findBack(u.gone)
+		e.existence = u.flip(&u.entityFlip, e.existence, by, lives, by.undoes())
+	}
+}
+
+// flip returns the write with which a change ends or begins an existence. The histories that one change extends alike
+// share that write, which is kept in last. So the deletion of a whole board takes one write, not one for each key.
+func (u *Planner) flip(last **write, w *write, by *change, lives, mayBringBack bool) *write {
+	if *last == nil || (*last).previous != w || (*last).by != by || (*last).isSet() != lives {
+		*last, u.writes = w.followedBy(by, existence(lives), value.Value{}), u.writes+1
+		if mayBringBack {
+			(*last).findBack(u.gone)
 		}
 	}
+	return *last
 }
 
 // compare works out [touch.changed], and reports whether the component has changed at all.
@@ -254,9 +268,6 @@ func (u *Planner) noteReferences(parts []*touch, by *change) (found bool) {
 }
 
 func (u *Planner) noteComponents(e *entity, parts []*touch, by *change) {
-	if e.components == nil {
-		e.components = map[string]*component{}
-	}
 	e.selected, e.shared = e.selected || by.selected, e.shared || !by.selected
 	if by.kind == document.ChangeRestore && by.source != nil && by.source.From < u.floor {
 		e.restored = u.floor
@@ -267,13 +278,12 @@ func (u *Planner) noteComponents(e *entity, parts []*touch, by *change) {
 		}
 	}
 	for _, t := range parts {
-		c := e.components[t.key]
+		c := u.components[t.key]
 		if c == nil {
 			if c = (&component{key: t.key, entity: e, existence: absent, base: t.before}); t.before != nil {
 				c.existence = present
 			}
-			e.components[t.key], u.size = c, u.size+len(t.key)
-			u.components++
+			u.components[t.key], e.components, u.size = c, append(e.components, c), u.size+len(t.key)
 		}
 		u.record(c, t, by)
 	}

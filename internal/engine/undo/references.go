@@ -75,7 +75,7 @@ func (s *pinSolver) keepRemnants() {
 
 // stays reports whether the revert leaves a field of the document as it is.
 func (u *Planner) stays(at fieldRef) bool {
-	c := u.componentAt(at.key)
+	c := u.components[at.key]
 	return c == nil || c.survives() && u.resultOf(c, at.field).undone == nil
 }
 
@@ -127,8 +127,8 @@ func (s *pinSolver) keep(target *entity, reference *write) {
 		if reference.by.selected && target.survives() {
 			return
 		}
-		for _, key := range patch.SortedKeys(target.components) {
-			if c := target.components[key]; c.isNew() {
+		for _, c := range target.components {
+			if c.isNew() {
 				s.raise(c, pin)
 			}
 		}
@@ -150,8 +150,8 @@ func (s *pinSolver) keepRemoval(c *component, w *write) {
 	if c.survives() {
 		return
 	}
-	for _, key := range patch.SortedKeys(c.entity.components) {
-		if other := c.entity.components[key]; !other.existence.isSet() && !other.existence.at(w.last).isSet() {
+	for _, other := range c.entity.components {
+		if !other.existence.isSet() && !other.existence.at(w.last).isSet() {
 			s.raise(other, w.last)
 		}
 	}

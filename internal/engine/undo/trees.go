@@ -32,7 +32,7 @@ func (u *Planner) current(at fieldRef) value.Value {
 
 // planned returns a field as it would be after the revert.
 func (u *Planner) planned(at fieldRef) value.Value {
-	switch c := u.componentAt(at.key); {
+	switch c := u.components[at.key]; {
 	case c == nil:
 		return u.current(at)
 	case c.survives():
@@ -125,7 +125,7 @@ func (s *pinSolver) keepMove(cycle []string, suffix, field string) {
 	var oldest *component
 	var linked, pin int64
 	for _, name := range cycle {
-		c := s.componentAt(name + suffix)
+		c := s.components[name+suffix]
 		if c == nil {
 			continue
 		}
