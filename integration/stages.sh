@@ -2,8 +2,8 @@
 # stages.sh WAITING... [-- COMPUTING...]: runs lists of make targets side by side, and prints their results and times.
 #
 # The targets of a list run one at a time, and a failure stops none of them. The WAITING targets have time-outs. The
-# COMPUTING targets have none, and run at the lowest priority. In the first list, +TARGET starts at its turn and runs
-# beside the targets that follow it. Files that two targets need at the same time must be built beforehand.
+# COMPUTING targets have none, and run at the lowest priority. Files that two targets need at the same time must be
+# built beforehand.
 #
 # This script also runs on macOS, with bash 3.2.
 set -euo pipefail
@@ -19,7 +19,7 @@ clock() { printf '%2d min %02d s' $(($1 / 60)) $(($1 % 60)); }
 stage() {
   local result=ok TIMEFORMAT='%0R %0U %0S' real user system
   echo "=== make $1"
-  { time nice -n "$2" make --no-print-directory "$1" 2>&1; } 2>"$dir/$1.time" || result=FAILED
+  { time nice -n "$2" make --no-print-directory "$1" 2>&1; } 2>"$dir/$1.time" > >(tee "$dir/$1.log") || result=FAILED
   read -r real user system <<<"$(tail -n 1 "$dir/$1.time")"
   printf '=== %-19s %-6s %s   (CPU %s)\n' "$1" $result "$(clock "$real")" "$(clock $((user + system)))" | tee -a "$dir/results"
 }
@@ -40,12 +40,15 @@ niceness=0
 for targets in "${@:2}"; do
   if [ "$targets" = -- ]; then niceness=19; else start "$targets" $niceness; fi
 done
-for target in $1; do
-  if [[ $target == +* ]]; then start "${target#+}" 0; else stage "$target" 0; fi
-done
+for target in $1; do stage "$target" 0; done
 for list in $beside; do wait "$list"; done
 beside=''
 
+# A long run's failures are repeated at its end, which is all that some viewers of logs show.
+for target in $(awk '$3 == "FAILED" { print $2 }' "$dir/results"); do
+  printf '\n=== failures of %s\n' "$target"
+  grep -E -A 3 '^ *(--- FAIL|✖|not ok|panic:|WARNING: DATA RACE)' "$dir/$target.log" | cut -c 1-240 | head -n 24 || true
+done
 printf '\nFinished in %s:\n' "$(clock $SECONDS)"
 sed 's/^===/ /' "$dir/results"
 ! grep -q FAILED "$dir/results"

@@ -1,10 +1,10 @@
 ##@ The stages of CI
 
 # The stages that wait most come first, while the programs of the later stages are compiled beside them.
-# The light stages hardly load the machine, and run beside the first stage. The steps of kube-test run beside the browsers'
-# stages. Its images are built before them, because Chromium aborts its requests when Docker changes the machine's network.
+# The light stages hardly load the machine, and run beside the first stage. Kubernetes and the browsers each keep
+# two slow cores busy, so they take turns.
 LONG_LIGHT     := test-platform test-balancers test-monitoring
-LONG_WAITING   := test-docker test-faults test-compose test-race kube-images +kube-steps test-embedding test-browser test-ordinary test-npm
+LONG_WAITING   := test-docker test-faults test-compose test-race kube-test test-embedding test-browser test-ordinary test-npm
 LONG_COMPUTING := build-race s3-server lint
 LONG_CHECKING  := chart-test
 
@@ -13,11 +13,11 @@ RELEASE_COMPUTING := emulators test-reproducible test-macos
 RELEASE_CHECKING  := chart-test-odd test-simulator
 
 # These only prepare later stages.
-PREPARATIONS := build-race s3-server emulators kube-images
+PREPARATIONS := build-race s3-server emulators
 
 .PHONY: list-stages list-release-stages
 list-stages: ## print the stages of .ci/run, which GitHub runs as parallel jobs
-	@echo test $(filter-out $(PREPARATIONS),$(LONG_WAITING:+kube-steps=kube-test) $(LONG_LIGHT) $(LONG_COMPUTING) $(LONG_CHECKING))
+	@echo test $(filter-out $(PREPARATIONS),$(LONG_WAITING) $(LONG_LIGHT) $(LONG_COMPUTING) $(LONG_CHECKING))
 
 list-release-stages: ## print the stages of `make test-release`
 	@echo $(filter-out $(PREPARATIONS),$(RELEASE_WAITING) $(RELEASE_COMPUTING) $(RELEASE_CHECKING))

@@ -36,15 +36,8 @@ chart-test-odd: ## render the chart with ten plausible mistakes in each value
 KUBE_COMMAND = go test -count=1 -timeout 45m -v -run $(call tests,$(KUBE_TESTS),Kubernetes\b) .
 
 .PHONY: kube-test
-kube-test: kube-images ## test the chart in a local Kubernetes with 200 clients (needs root); see bin/kube-report.md
-	$(MAKE) kube-steps
-
-.PHONY: kube-images
-kube-images: bin/ca-certificates.crt npm-packages
+kube-test: bin/ca-certificates.crt npm-packages ## test the chart in a local Kubernetes with 200 clients (needs root); see bin/kube-report.md
 	$(INSTALL) $(KUBE_PROGRAMS) -- $(DOCKER_TESTS)/with-docker.sh $(KUBE_TESTS)/images.sh $(abspath bin/kube-images.tar)
-
-.PHONY: kube-steps
-kube-steps:
 	cd integration && $(INSTALL) $(KUBE_PROGRAMS) -- go test -count=1 ./helmupgrade -apiserver
 	@# The cluster's network has no way out, so the test's modules are fetched first.
 	cd $(KUBE_TESTS) && go mod download
