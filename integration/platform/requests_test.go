@@ -216,10 +216,11 @@ func (b *backend) deleteEverything(path, text string) int {
 	return len(document.State)
 }
 
-// revertDeletionOfEverything checks that a large board is not refused, which would also keep the node alive.
+// revertDeletionOfEverything checks that the largest board that the node takes can be brought back. A refusal would keep
+// the node alive too.
 func (b *backend) revertDeletionOfEverything() {
-	path, text := "/v1/rooms/"+b.nextRoom(), `{"timestamp":1,"state":{`+boards["notes"](requestsLimit/18)+`}}`
-	b.call("PUT", path+"?repair=true", text)
+	path := "/v1/rooms/" + b.nextRoom()
+	text := b.largest("a board to revert", "PUT", path+"?repair=true", around(`{"timestamp":1,"state":{`, `}}`)["notes"])
 	now := time.Now().UTC().Format(time.RFC3339Nano)
 	created := fmt.Sprintf(`"created":%d,`, b.deleteEverything(path, text))
 	if status, answer := b.call("POST", path+"/revert", `{"clientId":"bob","from":"`+now+`"}`); !strings.Contains(answer, created) {

@@ -102,7 +102,7 @@ func workOf(r *request.Request) work {
 		w.document = cost.OfDocument(r.Text)
 		w.shape = w.document.State
 	}
-	if w.kind == request.AskRevert { // a plan has each key twice, and the room writes it once
+	if w.kind == request.AskRevert { // a plan has two entries for each key
 		w.shape.Keys /= 2
 	}
 	return w

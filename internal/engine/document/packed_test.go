@@ -150,7 +150,7 @@ func TestAPasteIsPackedAtOnce(t *testing.T) {
 	recount(t, d)
 }
 
-func TestABulkEditLeavesMostComponentsPacked(t *testing.T) {
+func TestABulkEditLeavesItsComponentsPacked(t *testing.T) {
 	d := New()
 	commit := func(value string, mayRepeat bool) {
 		var entries []string
@@ -163,8 +163,8 @@ func TestABulkEditLeavesMostComponentsPacked(t *testing.T) {
 	for _, value := range []string{`{"_exists":true,"x":1}`, `{"x":2}`, `{"_exists":false}`, `{"_exists":true,"x":3}`} {
 		commit(value, false)
 	}
-	if n, least := countPacked(d), bulkEntries/pageLen*(pageLen-bulkWrites); n < least {
-		t.Errorf("%d components are packed, want at least %d", n, least)
+	if n := countPacked(d); n != bulkEntries {
+		t.Errorf("%d components are packed, want %d", n, bulkEntries)
 	}
 	if commit(`{"x":4}`, true); countPacked(d) > 0 {
 		t.Errorf("%d components are packed during a drag", countPacked(d))

@@ -3,6 +3,7 @@ package undo
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
@@ -12,14 +13,15 @@ import (
 )
 
 // Plan returns the plan for [Rebase], and the keys of the components that do not get back their state before the
-// selected work. The plan is a list of two patches with the same keys: the values to write or the deletion, and the
-// fields to remove. The planner cannot go on afterwards.
+// selected work. The plan is a list of two patches whose entries correspond by position: the values to write or the
+// deletion, and the fields to remove. The keys of the second mean nothing, and are short. The planner cannot go on afterwards.
 func (u *Planner) Plan() (text []byte, skipped []string) {
 	writes, removals := planPatch{[]byte("[{")}, planPatch{[]byte("},{")}
-	first := true
+	var n int64
 	skipped = u.decide(func(c *component, values map[string]value.Value) {
 		if write, removal := u.entries(c, values); write.Fields != nil || removal.Fields != nil {
-			writes, removals, first = writes.with(write, first), removals.with(removal, first), false
+			removal.Key = fmt.Appendf(nil, `"%x"`, n)
+			writes, removals, n = writes.with(write, n == 0), removals.with(removal, n == 0), n+1
 		}
 	})
 	u.entities, u.components = nil, nil // their memory serves to join the text
@@ -136,7 +138,7 @@ func (u *Planner) finalValues(c *component) (values map[string]value.Value, lost
 
 // entries returns the two entries of the plan for a component.
 func (u *Planner) entries(c *component, values map[string]value.Value) (write, removal wire.ComponentPatch) {
-	write.Key, removal.Key = []byte(c.key), []byte(c.key)
+	write.Key = []byte(c.key)
 	live := u.doc.Live(write.Key)
 	if values == nil && live != nil {
 		write.Fields = patch.ExistsFalse
