@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"github.com/hbollon/go-edlib"
 )
 
 const (
@@ -21,6 +24,7 @@ type Search struct {
 	Found bool // the name exists as it was typed
 
 	best []match
+	last string // a history repeats one name for many changes in a row
 }
 
 type match struct {
@@ -30,9 +34,10 @@ type match struct {
 
 // See adds an existing name to the search.
 func (s *Search) See(name string) {
-	if s.Found = s.Found || name == s.Typed; s.Found || name == "" {
+	if s.Found = s.Found || name == s.Typed; s.Found || name == "" || name == s.last {
 		return
 	}
+	s.last = name
 	d, near := distance(strings.ToLower(strings.TrimSpace(s.Typed)), strings.ToLower(strings.TrimSpace(name)))
 	if m := (match{name, d}); near && !slices.Contains(s.best, m) {
 		s.best = append(s.best, m)
@@ -54,38 +59,15 @@ func distance(typed, name string) (d int, near bool) {
 	if typed == name {
 		return 0, true
 	}
-	if tooMany := min(2, len(typed)/minSubstringBytes) + 1; len(typed) <= maxNameBytes {
-		if d = typos([]byte(typed), []byte(name), true, tooMany); d < tooMany {
+	maxTypos := min(2, len(typed)/minSubstringBytes)
+	lengths := utf8.RuneCountInString(typed) - utf8.RuneCountInString(name)
+	if len(typed) <= maxNameBytes && max(lengths, -lengths) <= maxTypos { // this bounds the work
+		// Exchanging two neighbors counts as one typo.
+		if d = edlib.OSADamerauLevenshteinDistance(typed, name); d <= maxTypos {
 			return d, true
 		}
 	}
 	return 3, len(typed) >= minSubstringBytes && strings.Contains(name, typed)
-}
-
-// typos counts the insertions, deletions and replacements that turn a into b. With swaps, exchanging two neighbors
-// counts as one typo. The count stops at limit.
-func typos[T comparable](a, b []T, swaps bool, limit int) int {
-	if max(len(a)-len(b), len(b)-len(a)) >= limit {
-		return limit
-	}
-	// Each row has the counts from one prefix of a to every prefix of b.
-	older, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := 0; i < len(a) && slices.Min(row) < limit; i++ {
-		older, last, row = last, row, older
-		row[0] = i + 1
-		for j := range b {
-			row[j+1] = 1 + min(row[j], last[j], last[j+1])
-			if a[i] == b[j] {
-				row[j+1] = last[j]
-			} else if swaps && i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
-				row[j+1] = min(row[j+1], older[j-1]+1)
-			}
-		}
-	}
-	return min(row[len(b)], limit)
 }
 
 // Suggest returns ", did you mean x?" for the name in known closest to text, or "" if none is
@@ -97,7 +79,7 @@ func Suggest(prefix, text string, known []string) string {
 	}
 	best, nearest := (len(text)+2)/3+1, ""
 	for _, k := range known {
-		if d := typos([]rune(text), []rune(strings.TrimPrefix(k, prefix)), false, best); d < best {
+		if d := edlib.LevenshteinDistance(text, strings.TrimPrefix(k, prefix)); d < best {
 			best, nearest = d, k
 		}
 	}

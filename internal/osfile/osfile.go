@@ -11,6 +11,9 @@ import (
 // TryLock locks an open file until it is closed or the process ends for any reason. It returns false
 // if someone else holds the lock. The lock keeps nobody from reading or writing the file. On a system
 // without locks, the error is [errors.ErrUnsupported].
+//
+// gofrs/flock cannot replace this. It opens a path itself, so neither inside an [os.Root] nor for the folder's owner. On
+// Windows it locks the first byte, which makes the file unreadable and does not exclude a running release 0.9.
 func TryLock(file *os.File) (bool, error) { return tryLock(file) }
 
 // Rename gives a file another name, and replaces any file that has this name. Windows

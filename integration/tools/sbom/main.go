@@ -2,6 +2,9 @@
 // modules, the standard library, and the npm packages of the embedded page. The output is
 // deterministic.
 //
+// cyclonedx-gomod cannot replace it: it lacks the npm packages, and its version 1.10 names wrong
+// licenses, such as 0BSD for ISC, and BSD-Source-Code for Go's own BSD-3-Clause.
+//
 //	sbom -version v1.2.3 -created 1700000000 -out weft.spdx.json weft-v1.2.3-linux-amd64 …
 package main
 
