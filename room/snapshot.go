@@ -65,7 +65,7 @@ type Snapshot = document.Snapshot
 // ErrBadSnapshot is wrapped by the errors of [ParseSnapshot].
 var ErrBadSnapshot = document.ErrBadSnapshot
 
-// ParseSnapshot parses a snapshot's JSON, in UTF-8 or UTF-16, with or without a byte order mark. It
+// ParseSnapshot parses a snapshot's JSON, in UTF-8, or in UTF-16 with a byte order mark. It
 // does not retain data, and it ignores unknown members. If data has other bytes, the timestamp is
 // missing or a value has the wrong type, the error wraps [ErrBadSnapshot] and includes the line and
 // the byte offset.

@@ -19,13 +19,11 @@ func inUTF16(text string, order binary.AppendByteOrder) string {
 func TestEveryEncodingGivesTheSameText(t *testing.T) {
 	const want = "{\r\n\"Café 😀 \ufffd\"}"
 	for name, data := range map[string]string{
-		"plain":           want,
-		"mark":            "\ufeff" + want,
-		"two marks":       "\ufeff\ufeff" + want,
-		"little":          inUTF16("\ufeff"+want, binary.LittleEndian),
-		"big":             inUTF16("\ufeff"+want, binary.BigEndian),
-		"little, no mark": inUTF16(want, binary.LittleEndian),
-		"big, no mark":    inUTF16(want, binary.BigEndian),
+		"plain":     want,
+		"mark":      "\ufeff" + want,
+		"two marks": "\ufeff\ufeff" + want,
+		"little":    inUTF16("\ufeff"+want, binary.LittleEndian),
+		"big":       inUTF16("\ufeff"+want, binary.BigEndian),
 	} {
 		if got, err := Decode([]byte(data)); err != nil || string(got) != want {
 			t.Errorf("%s: %q, %v", name, got, err)
@@ -40,20 +38,32 @@ func TestUTF8IsNotCopied(t *testing.T) {
 	}
 }
 
-func TestOtherBytesAreRefusedWithPlaceAndCause(t *testing.T) {
-	for data, want := range map[string]string{
-		"\ufeffa\r\nü Caf\xe9 x": "line 2, column 6 (byte 12): 0xE9 is not UTF-8: the text was probably saved as Windows-1252",
-		"a\rb\n\xe2\x82":         "line 3, column 1 (byte 4): 0xE2 is not UTF-8: the text was cut off",
-		"\x1f\x8b\x08\x00":       "gzip",
-		"\xff\xfe\x00\x00":       "UTF-32",
-		"{\x00\x00\x00":          "UTF-32",
-		"\xff\xfea\x00\n":        "line 1, column 2 (byte 4): the UTF-16 text ends in half a character",
-		"a\x00\x3d\xd8b\x00":     "line 1, column 2 (byte 2): the UTF-16 text has half a character",
+func TestOtherBytesAreRefusedWithTheirPlace(t *testing.T) {
+	for name, c := range map[string]struct{ data, place string }{
+		"Windows-1252":      {"\ufeffa\r\nü Caf\xe9 x", "line 2, column 6 (byte 12)"},
+		"cut-off UTF-8":     {"a\rb\n\xe2\x82", "line 3, column 1 (byte 4)"},
+		"gzip":              {"\x1f\x8b\x08\x00", "line 1, column 2 (byte 1)"},
+		"UTF-32":            {"\xff\xfe\x00\x00", "line 1, column 1 (byte 2)"},
+		"UTF-16, no mark":   {"{\x00}\x00", "line 1, column 2 (byte 1)"},
+		"big-endian":        {"\x00{\x00}", "line 1, column 1 (byte 0)"},
+		"cut-off UTF-16":    {"\xff\xfea\x00\n", "line 1, column 2 (byte 4)"},
+		"half a character":  {"\xff\xfea\x00\x3d\xd8b\x00", "line 1, column 2 (byte 4)"},
+		"after a true FFFD": {"\xfe\xff\xff\xfd\xd8\x3d\xde\x00\xde\x00", "line 1, column 3 (byte 8)"},
 	} {
-		if _, err := Decode([]byte(data)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v, want %s", data, err, want)
+		if _, err := Decode([]byte(c.data)); err == nil || err.Error() != c.place+": "+notText {
+			t.Errorf("%s: %v, want %s", name, err, c.place)
 		}
 	}
+}
+
+func FuzzDecodeReturnsOnlyText(f *testing.F) {
+	f.Add([]byte("\xff\xfea\x00\x3d\xd8\x00\xde\xfd\xff"))
+	f.Add([]byte("\xef\xbb\xbfa\xe9"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if text, err := Decode(data); err == nil && !IsText(text) {
+			t.Errorf("%q became %q", data, text)
+		}
+	})
 }
 
 func TestJSONErrorsHaveLineAndField(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 func Parse(data []byte, fields ...string) (*yaml.Node, error) {
 	text, err := usertext.Decode(data)
 	if err != nil {
-		return nil, fmt.Errorf("is not UTF-8 text: %w", err)
+		return nil, fmt.Errorf("cannot be read: %w", err)
 	}
 	roots, err := documents(text)
 	switch {

@@ -53,7 +53,7 @@ func TestEveryBodyIsReadAlike(t *testing.T) {
 		send := func(body string, headers ...string) *answer {
 			return x.do(o.method, inPath.ReplaceAllString(o.path, "r"), body, headers...)
 		}
-		send("{\n\"a\":\"caf\xe9\"}").refused(http.StatusBadRequest, "line 2, column 9 (byte 10): 0xE9 is not UTF-8")
+		send("{\n\"a\":\"caf\xe9\"}").refused(http.StatusBadRequest, "line 2, column 9 (byte 10): this is not UTF-8 text")
 		send("{\n\"a\":{\"b\":nope}}").refused(http.StatusBadRequest, "in /a/b, line 2, column 11")
 		send("{}\n{}").refused(http.StatusBadRequest, "line 2, column")
 		send(`{"a":[1`).refused(http.StatusBadRequest, "line 1, column 8")

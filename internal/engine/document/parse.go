@@ -21,7 +21,7 @@ import (
 // ErrBadSnapshot is wrapped by the errors of [ParseSnapshot].
 var ErrBadSnapshot = errors.New("unreadable snapshot")
 
-// ParseSnapshot parses a snapshot's JSON, in UTF-8 or UTF-16, with or without a byte order mark. It
+// ParseSnapshot parses a snapshot's JSON, in UTF-8, or in UTF-16 with a byte order mark. It
 // does not retain data, and it ignores unknown members. If data has other bytes, the timestamp is
 // missing or a value has the wrong type, the error wraps [ErrBadSnapshot] and includes the line and
 // the byte offset.

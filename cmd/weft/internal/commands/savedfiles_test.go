@@ -27,12 +27,11 @@ func inUTF16(text string, order binary.AppendByteOrder) string {
 func asSaved(text string) map[string]string {
 	windows := strings.ReplaceAll(text, "\n", "\r\n")
 	return map[string]string{
-		"plain":          text,
-		"mark":           "\ufeff" + windows,
-		"CR":             strings.ReplaceAll(text, "\n", "\r"),
-		"UTF-16":         inUTF16("\ufeff"+windows, binary.LittleEndian),
-		"UTF-16 BE":      inUTF16("\ufeff"+text, binary.BigEndian),
-		"UTF-16 no mark": inUTF16(strings.TrimSpace(text), binary.LittleEndian),
+		"plain":     text,
+		"mark":      "\ufeff" + windows,
+		"CR":        strings.ReplaceAll(text, "\n", "\r"),
+		"UTF-16":    inUTF16("\ufeff"+windows, binary.LittleEndian),
+		"UTF-16 BE": inUTF16("\ufeff"+text, binary.BigEndian),
 	}
 }
 
@@ -52,7 +51,8 @@ func TestSecretFileIsDecodedBeforeSigning(t *testing.T) {
 		"#" + clitest.Secret:                    {"#" + clitest.Secret, "line 1 begins with #"},
 		"#\n# a b\n\n" + clitest.Secret + " #b": {clitest.Secret + " #b", "line 4 is used as a secret in full"},
 		raw:                                     {raw, "is not text"},
-		"\xff\xfe" + raw:                        {"\xff\xfe" + raw, "is not text"},
+		"\xff\xfe" + raw + "x":                  {"\xff\xfe" + raw + "x", "is not text"},
+		"gr\xfcn-" + clitest.Secret:             {"gr\xfcn-" + clitest.Secret, "is not text"},
 		"пароль-пароль-2026":                    {"пароль-пароль-2026", ""},
 		"$2a$10$" + clitest.Secret:              {"$2a$10$" + clitest.Secret, ""},
 		"a${B}" + clitest.Secret:                {"a${B}" + clitest.Secret, ""},
@@ -101,11 +101,13 @@ func TestFileErrorsNameTheirPosition(t *testing.T) {
 		{"config", "allowed-origins:\n  -\n", "line 1: allowed-origins must have a plain value", cli.ExitSetting},
 		{"config", "admin-known-hosts: a.example b.example", "separate items with commas", cli.ExitOK},
 		{"config", "listen: a: b", "line 1, at listen: mapping values", cli.ExitSetting},
-		{"config", "pprof: true\n# Caf\xe9 x\n", "line 2, column 6 (byte 17): 0xE9 is not UTF-8", cli.ExitSetting},
+		{"config", "pprof: true\n# Caf\xe9 x\n", "line 2, column 6 (byte 17): this is not UTF-8 text", cli.ExitSetting},
 		{"config", "data-dir: './data '", "data-dir: the value has quotes, spaces or a line end", cli.ExitOK},
 		{"auth-jwt-secret-file", "# a b\n{{ .Values.jwtSecret }}", "line 2 has a placeholder", cli.ExitSetting},
 		{"auth-jwt-secret-file", "# only a comment, and a long one\n", "only blank lines and comments", cli.ExitSetting},
-		{"auth-jwt-secret-file", "gr\xfcn-" + clitest.Secret, "line 1, column 3 (byte 2): 0xFC is not UTF-8", cli.ExitSetting},
+		{"auth-jwt-secret-file", "# rotated by Zo\xeb in December\n" + clitest.Secret, "line 1, column 16 (byte 15): this is not UTF-8 text", cli.ExitSetting},
+		{"auth-jwt-secret-file", inUTF16(clitest.Secret+"\n# rotated in December\n", binary.LittleEndian), "this is not UTF-8 text", cli.ExitSetting},
+		{"config", inUTF16("pprof: true\n", binary.LittleEndian), "line 1, column 2 (byte 1): this is not UTF-8 text", cli.ExitSetting},
 		{"webhooks-file", oneHook + "---\n" + oneHook, "the second begins in line 4", cli.ExitSetting},
 		{"webhooks-file", oneHook + "  event: [room.*]\n", `line 3: endpoint 1: unknown field "event"`, cli.ExitSetting},
 		{"webhooks-file", oneHook + "  events: [room.*\n  rooms: [a]\n", "line 3, at events", cli.ExitSetting},
@@ -159,7 +161,7 @@ func TestImportOfSingleFilesSkipsTheRestOfTheFolder(t *testing.T) {
 
 func TestInvalidRoomFileErrorsNameTheirPosition(t *testing.T) {
 	for content, want := range map[string]string{
-		strings.Replace(board, "é", "\xe9", 1):          "line 3, column 54 (byte 73): 0xE9 is not UTF-8",
+		strings.Replace(board, "é", "\xe9", 1):          "line 3, column 54 (byte 73): this is not UTF-8 text",
 		strings.Replace(board, "true", "True", 1):       `line 3, column 36 (byte 55): this is not JSON, at "/state/n1~1Note/_exists"`,
 		"\ufeff" + strings.Replace(board, "2,", "2", 1): "line 3, column 3 (byte 24): this is not JSON",
 		strings.Replace(board, "state", "State", 1):     `there is no member "state"`,

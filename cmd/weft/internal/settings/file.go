@@ -1,12 +1,10 @@
 package settings
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -101,17 +99,12 @@ func ReadFile(path string, limit int64) ([]byte, error) {
 	return decode(data)
 }
 
-var pemBlock = regexp.MustCompile(`(?m)^-----BEGIN `)
-
 func decode(data []byte) ([]byte, error) {
 	text, err := usertext.Decode(data)
-	switch {
-	case err == nil:
-		return text, nil
-	case pemBlock.Match(data): // what stands between PEM blocks is never read, such as names in Latin-1
-		return bytes.ToValidUTF8(bytes.TrimPrefix(data, []byte("\ufeff")), []byte("?")), nil
+	if err != nil {
+		return nil, fmt.Errorf("cannot be read: %w", err)
 	}
-	return nil, fmt.Errorf("is not UTF-8 text: %w", err)
+	return text, nil
 }
 
 // ReadBytes reads a file of at most limit bytes, for a caller that decodes it.

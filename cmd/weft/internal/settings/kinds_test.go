@@ -41,9 +41,12 @@ func TestValuesAsPeopleTypeThem(t *testing.T) {
 	})
 }
 
-func TestPEMMayHaveOtherTextAroundIt(t *testing.T) {
+func TestPEMMustBeTextThroughout(t *testing.T) {
 	const block = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
-	if got, err := decode([]byte("Autorit\xe9\n" + block)); err != nil || string(got) != "Autorit?\n"+block {
+	if got, err := decode([]byte("Autorité\n" + block)); err != nil || string(got) != "Autorité\n"+block {
 		t.Errorf("%q, %v", got, err)
+	}
+	if got, err := decode([]byte("Autorit\xe9\n" + block)); err == nil {
+		t.Errorf("Latin-1 became %q", got)
 	}
 }

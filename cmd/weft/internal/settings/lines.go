@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"iter"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -22,7 +23,7 @@ func Lines(content []byte) (lines []string) {
 // numberedLines yields the result of [Lines] with line numbers.
 func numberedLines(content []byte) iter.Seq2[int, string] {
 	all := string(content)
-	if !isBinary(content) {
+	if usertext.IsText(content) {
 		all = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(all)
 		all = strings.ReplaceAll(all, "\n\ufeff", "\n") // where two files were joined
 	}
@@ -40,32 +41,27 @@ func isComment(line string) bool {
 	return line == "#" || line[0] == '#' && strings.Contains(line, " ") && utf8.ValidString(line)
 }
 
-// isBinary reports whether content is raw bytes, as from `openssl rand 32`, rather than text in any encoding. Random
-// bytes may begin like UTF-16, so all of content is checked.
-func isBinary(content []byte) bool {
-	zeros := bytes.Count(content, []byte{0})
-	if zeros == 0 && utf8.Valid(content) {
-		return false
+// commentLine matches a comment among the lines of a file in any encoding.
+var commentLine = regexp.MustCompile(`(?m)^[\x00\t ]*#.* `)
+
+// decodeSigningSecrets is [decode], but returns a file that is not text as it is, because any bytes can sign a token.
+// It refuses such a file if it has a comment beside other lines, since that comment would become a secret.
+func decodeSigningSecrets(data []byte) ([]byte, error) {
+	text, err := decode(data)
+	if err == nil {
+		return text, nil
 	}
-	if zeros*4 >= len(content) || bytes.HasPrefix(content, []byte("\xff\xfe")) && bytes.HasSuffix(content, []byte("\n\x00")) {
-		return false // UTF-16
+	data = bytes.TrimPrefix(data, []byte("\ufeff"))
+	if commentLine.Match(data) && len(Lines(data)) > 1 {
+		return nil, err
 	}
-	high := 0
-	for _, b := range content {
-		if b < ' ' && b != '\t' && b != '\r' && b != '\n' || strings.IndexByte("\x7f\x81\x8d\x8f\x90\x9d\xfe\xff", b) >= 0 {
-			return true // not in text in Windows-1252
-		}
-		if b >= utf8.RuneSelf {
-			high++
-		}
-	}
-	return high*5 > len(content)
+	return data, nil
 }
 
 // checkLines refuses a file of secrets that has a placeholder, and warns of lines that may not be
 // meant as secrets.
 func checkLines(content []byte) (warnings []string, err error) {
-	if isBinary(content) {
+	if !usertext.IsText(content) {
 		warnings = append(warnings, "is not text, so its bytes are used as they are, divided at line feeds; prefer a secret from `openssl rand -base64 32`")
 	}
 	for n, line := range numberedLines(content) {

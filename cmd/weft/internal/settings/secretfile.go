@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -50,9 +49,12 @@ func (f *File) Read() ([]byte, error) {
 		return nil, err
 	}
 	name := f.Setting.Name
-	if name == secretFileName && isBinary(content) { // any bytes can sign a token
-		content = bytes.TrimPrefix(content, []byte("\ufeff"))
-	} else if content, err = decode(content); err != nil {
+	if name == secretFileName {
+		content, err = decodeSigningSecrets(content)
+	} else {
+		content, err = decode(content)
+	}
+	if err != nil {
 		return nil, err
 	}
 	var warnings []string
