@@ -12,7 +12,6 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/edge"
-	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
@@ -143,9 +142,6 @@ func (n *Node) addCold(ctx context.Context, infos map[string]room.Info, ids []st
 
 // recoverRoom applies to a room those changes in s that Redis has lost.
 func (i *incarnation) recoverRoom(ctx context.Context, id string, s *room.Snapshot) error {
-	if i.versions.written() < format.Cold {
-		return room.ErrUpgrading
-	}
 	q, err := request.NewRecover(s)
 	if err != nil {
 		return err
@@ -156,7 +152,7 @@ func (i *incarnation) recoverRoom(ctx context.Context, id string, s *room.Snapsh
 
 // eraseGone empties a room that the application has removed from its storage, and closes its sockets.
 func (i *incarnation) eraseGone(ctx context.Context, id string) error {
-	_, err := request.GuardedOutcome(sendRequest(ctx, func() *edge.Edge { return i.edge }, id, driver.EraseGone()))
+	_, err := sendRequest(ctx, func() *edge.Edge { return i.edge }, id, driver.EraseGone())
 	return err
 }
 
@@ -187,8 +183,7 @@ func (n *Node) awaitArchived(ctx context.Context, id string, timestamp int64, re
 	})
 }
 
-// Erase implements [room.Eraser]. It removes the content from Redis and from [Config.Storage]. It may
-// return [room.ErrUpgrading].
+// Erase implements [room.Eraser]. It removes the content from Redis and from [Config.Storage].
 func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
 	a := n.current.Load().archiver
 	rejected := a.WatchRejections(ctx, id)
@@ -252,8 +247,8 @@ func (n *Node) awaitTrim(ctx context.Context, partition int, upto time.Time) err
 var errNoArchive = fmt.Errorf("this node has no archive: %w", errors.ErrUnsupported)
 
 // Warm brings a page of the archive's rooms back to Redis, and stops rooms from going cold on all nodes.
-// Call it with after = "", and then with each next, until that is empty. Nodes without the archive, and
-// those of earlier releases, can then join. It returns [room.ErrNoSpace] if Redis is too small.
+// Call it with after = "", and then with each next, until that is empty. Nodes without the archive
+// can then join. It returns [room.ErrNoSpace] if Redis is too small.
 func (n *Node) Warm(ctx context.Context, after string) (rooms int, next string, err error) {
 	const page, maxConcurrent = 100, 8
 	i := n.current.Load()

@@ -12,10 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weftsync/weft/cluster/internal/archiver"
-	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -59,11 +57,6 @@ func (n *Node) reconcileArchive(ctx context.Context, onWait func(error)) error {
 func (n *Node) mergeAll(ctx context.Context, from archiver.Lease) error {
 	const page, maxConcurrent = 100, 8
 	i := n.current.Load()
-	for i.versions.written() < format.Cold { // the version is raised automatically, now that the earlier release is gone
-		if !flow.Sleep(ctx, flow.Retry, nil) {
-			return ctx.Err()
-		}
-	}
 	for all := newRoomIDs(i, "", "", page); ; {
 		ids, err := all.next(ctx, page)
 		if err != nil || len(ids) == 0 {

@@ -11,7 +11,6 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/weftsync/weft/cluster/internal/edge"
-	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
@@ -129,7 +128,7 @@ func (n *Node) Sessions(ctx context.Context, roomID string) ([]room.SessionInfo,
 	if err != nil {
 		return nil, err
 	}
-	var edges []string // older owners do not send these
+	var edges []string
 	known := json.Unmarshal(r.Answer, &edges) == nil && len(edges) == len(r.Sessions)
 	for i := range r.Sessions {
 		if r.Sessions[i].Room = roomID; known {
@@ -147,11 +146,8 @@ func (n *Node) SetPermission(ctx context.Context, roomID, session string, p room
 }
 
 // SetRole changes a session's role under the rules until its next token. An empty role means their
-// default role. It behaves like [Node.SetPermission], and may also return [room.ErrUpgrading].
+// default role. It behaves like [Node.SetPermission].
 func (n *Node) SetRole(ctx context.Context, roomID, session, role string) error {
-	if n.current.Load().versions.written() < format.Rules {
-		return room.ErrUpgrading
-	}
 	return n.change(ctx, replog.Item{Kind: replog.ItemRegrant, Room: roomID, Session: session, Grant: driver.RoleChange(role)})
 }
 

@@ -1,17 +1,14 @@
 package cluster
 
 import (
-	"errors"
 	"testing"
-	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room"
 )
 
-// A role comes with the join and with each token, and reaches the owner late if the version had no place for it.
+// A role comes with the join and with each token.
 func TestRolesReachTheOwner(t *testing.T) {
 	t.Parallel()
 	addr, ctx := clustertest.StartRealRedis(t), t.Context()
@@ -39,34 +36,18 @@ func TestRolesReachTheOwner(t *testing.T) {
 			return len(list) == 1 && list[0].Role == role && own.Role == role
 		})
 	}
-	writes := func(version int) {
-		t.Helper()
-		i := nodes[0].current.Load()
-		if err := i.Control.HSet(ctx, i.Keys.Downgrade(), "version", version).Err(); err != nil { // as an earlier release asks
-			t.Fatal(err)
-		}
-		i.Control.Expire(ctx, i.Keys.Downgrade(), time.Hour)
-		for _, n := range nodes {
-			poll.Until(t, "the version to change", func() bool { return n.current.Load().versions.written() == version })
-		}
-	}
 
 	early := join(nodes[0], "early")
 	has(early, "teacher")
 	early.send(`{"type":"auth-refresh","token":"student"}`)
 	has(early, "student")
 
-	writes(format.Rules - 1)
 	late := join(nodes[1], "late")
-	if err := nodes[0].SetRole(ctx, "late", late.session.ID(), "guest"); !errors.Is(err, room.ErrUpgrading) {
-		t.Errorf("SetRole: %v", err)
-	}
 	if err := nodes[0].SetPermission(ctx, "late", late.session.ID(), room.ReadWrite); err != nil {
 		t.Fatal(err)
 	}
 	early.send(`{"type":"auth-refresh","token":"guest"}`)
 
-	writes(format.Newest)
 	has(early, "guest")
 	has(late, "teacher")
 	if err := nodes[0].SetRole(ctx, "late", late.session.ID(), ""); err != nil {

@@ -1,39 +1,9 @@
 package room
 
 import (
-	"context"
 	"errors"
 	"testing"
-	"time"
-
-	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/engine/request"
 )
-
-// An owner of an earlier release ignores Request.Whole.
-func TestExportFromAnEarlierOwner(t *testing.T) {
-	managed(t, Config{}, func(t *testing.T, m *Manager) {
-		ctx := t.Context()
-		earlier := func(ctx context.Context, id string, r *request.Request) (*request.Answer, error) {
-			return m.doRequest(ctx, id, &request.Request{Kind: r.Kind})
-		}
-		if _, err := m.Create(ctx, "r", nil); err != nil {
-			t.Fatal(err)
-		}
-		if err := m.Ban(ctx, "r", "c", time.Hour, ""); err != nil {
-			t.Fatal(err)
-		}
-		if s, err := (driver.Host{Ask: earlier}).Export(ctx, "r"); err != nil || len(s.Bans()) != 1 || s.OnlyBans() {
-			t.Errorf("%+v, %v", s, err)
-		}
-		if err := m.Delete(ctx, "r", time.Hour); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := (driver.Host{Ask: earlier}).Export(ctx, "r"); !errors.Is(err, ErrUpgrading) {
-			t.Errorf("a deleted room: %v", err)
-		}
-	})
-}
 
 // A room's record of superseded timestamps survives a move.
 func TestMoveKeepsWhatWasSuperseded(t *testing.T) {

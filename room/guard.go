@@ -11,7 +11,7 @@ import (
 // it is asked. A [Manager] and a cluster node are Guarders.
 //
 // Besides the errors of [Host.Create] and [Host.Delete], its methods may return [ErrChanged],
-// [ErrKeyReused], [ErrManyKeys] and [ErrUpgrading].
+// [ErrKeyReused] and [ErrManyKeys].
 type Guarder interface {
 	// CreateGuarded is [Host.Create] with a guard. A repeat returns the first result.
 	CreateGuarded(ctx context.Context, room string, s *Snapshot, g Guard) (Info, error)

@@ -99,9 +99,6 @@ var (
 	ErrBadPatch  = patch.ErrMalformed   // malformed patches; the error that wraps it gives the location
 )
 
-// ErrUpgrading means that nothing was done, because the request needs a newer release on all nodes.
-var ErrUpgrading = request.ErrUpgrading
-
 // ErrDamaged is wrapped by the error of a call that needs a damaged or missing object of the archive, or a room
 // that is damaged in a cluster's Redis.
 // Trying again does not help. Restoring or erasing the room does, as does `weft archive repair`. The error

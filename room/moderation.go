@@ -13,7 +13,7 @@ type Moderator interface {
 	// Moderate imposes a measure for d, on all present and future sessions of its subject in a room, which need not
 	// exist. A subject has at most one ban and one grant: the measure replaces the earlier measure of its kind, and a
 	// zero duration lifts that. A room keeps the latest 1000 of each kind. Moderate returns once the measure is
-	// durable. It may return [ErrUpgrading], or an error wrapping [ErrBadMeasure].
+	// durable. It may return an error wrapping [ErrBadMeasure].
 	Moderate(ctx context.Context, room string, m Measure, d time.Duration) error
 	// Measures lists the measures that are in effect in a room, including the bans of clients.
 	Measures(ctx context.Context, room string) ([]Measure, error)

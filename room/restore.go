@@ -11,7 +11,7 @@ import (
 // are Restorers.
 type Restorer interface {
 	// Restore makes the changes of [Difference] as one step in the room's order, whatever others write
-	// meanwhile. It may return the errors of [Host.Write], and [ErrUpgrading].
+	// meanwhile. It may return the errors of [Host.Write].
 	Restore(ctx context.Context, room string, r Restore) (Restored, error)
 }
 

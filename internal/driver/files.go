@@ -27,9 +27,6 @@ func (h Host) Standing(ctx context.Context, room string) (Standing, error) {
 	if a == nil || err != nil && !errors.Is(err, request.ErrNoRoom) {
 		return Standing{}, err
 	}
-	if a.Removal == nil {
-		return Standing{}, request.ErrUpgrading
-	}
 	record := meta.Record{Bans: a.Bans, Subjects: a.Subjects, Deleted: a.Removal.Deleted, Erased: a.Removal.Erased}
 	return Standing{Record: record, Exists: err == nil, Sessions: a.Info.Sessions, Timestamp: a.Info.Timestamp, LastChange: a.Info.LastChange}, nil
 }

@@ -183,12 +183,12 @@ func (h Host) CreateGuarded(ctx context.Context, room string, s *document.Snapsh
 	if err != nil {
 		return meta.Info{}, err
 	}
-	return request.GuardedOutcome(h.send(ctx, room, r))
+	return request.InfoOf(h.send(ctx, room, r))
 }
 
 // DeleteGuarded is Delete with a guard.
 func (h Host) DeleteGuarded(ctx context.Context, room string, closedFor time.Duration, g request.Guard) error {
-	if _, err := request.GuardedOutcome(h.send(ctx, room, request.NewGuardedDelete(closedFor, g))); err != nil {
+	if _, err := h.send(ctx, room, request.NewGuardedDelete(closedFor, g)); err != nil {
 		return err
 	}
 	return h.dropFiles(ctx, room)
@@ -226,23 +226,12 @@ func (h Host) Recall(ctx context.Context, room, key, body string) (*meta.Restore
 }
 
 // Export reads all that is stored for a room.
-//
-// In a cluster that is being upgraded, the room's owner may not know [request.Request.Whole]. It then
-// answers as to any read: with no record, or with a refusal that has no detail.
 func (h Host) Export(ctx context.Context, room string) (*document.Snapshot, error) {
 	a, err := h.send(ctx, room, &request.Request{Kind: request.AskRead, Whole: true})
-	if errors.Is(err, request.ErrNoRoom) && a.Detail == "" {
-		return nil, fmt.Errorf("%w, and such nodes cannot export a deleted room", request.ErrUpgrading)
-	}
 	if err != nil {
 		return nil, err
 	}
-	if a.Snapshot.Record() != nil {
-		return a.Snapshot.WithBans(a.Snapshot.Bans()), nil
-	}
-	bans, err := h.Bans(ctx, room)
-	s, _ := a.Snapshot.WithRecord([]byte(`{"created":true}`)) // the text is valid
-	return s.WithBans(bans), err
+	return a.Snapshot.WithBans(a.Snapshot.Bans()), nil
 }
 
 // The rest is about the arguments of methods that the drivers carry out in different ways.
@@ -280,10 +269,10 @@ func NoSession(id string) error { return fmt.Errorf("%w: %s", ErrNoSession, id) 
 func (h Host) Erase(ctx context.Context, room string, closedFor time.Duration, g request.Guard) (meta.Info, error) {
 	r := request.NewGuardedDelete(closedFor, g)
 	r.Kind = request.AskErase
-	info, err := request.GuardedOutcome(h.send(ctx, room, r))
+	info, err := request.InfoOf(h.send(ctx, room, r))
 	if errors.Is(err, request.ErrNoRoom) && h.Files != nil && g.If == nil {
 		if err = h.createForFiles(ctx, room); err == nil {
-			info, err = request.GuardedOutcome(h.send(ctx, room, r))
+			info, err = request.InfoOf(h.send(ctx, room, r))
 		} else if errors.Is(err, ErrGone) { // only the files are left
 			err = nil
 		}

@@ -49,7 +49,7 @@ func (h Host) Moderate(ctx context.Context, room string, m meta.Measure, d time.
 	if m.Client != "" {
 		return h.Ban(ctx, room, m.Client, d, m.Reason)
 	}
-	_, err := request.GuardedOutcome(h.send(ctx, room, request.NewModerate(m, d)))
+	_, err := h.send(ctx, room, request.NewModerate(m, d))
 	return err
 }
 

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -19,8 +18,8 @@ func TestGuardsUnderTheFirstRules(t *testing.T) {
 		t.Helper()
 		before := enginetest.JSON(t, s.state.doc.Snapshot())
 		a := s.apply(Event{Kind: Asked, Request: r})
-		if _, err := request.GuardedOutcome(a, a.Err()); !errors.Is(err, request.ErrUpgrading) || enginetest.JSON(t, s.state.doc.Snapshot()) != before {
-			t.Errorf("%s: %v", r.Kind, err)
+		if a.Guarded || enginetest.JSON(t, s.state.doc.Snapshot()) != before {
+			t.Errorf("%s: %+v", r.Kind, a)
 		}
 	}
 	refused(request.NewGuardedDelete(time.Hour, request.Guard{Key: "d"}))

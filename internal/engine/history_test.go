@@ -239,7 +239,7 @@ func TestFirstRulesRefuseTheArchivesRequests(t *testing.T) {
 	s := newScenario(t, `{"a":{"_exists":true}}`)
 	s.limits.edition = 1
 	for _, kind := range []request.Kind{request.AskErase, request.AskRecover, request.AskArchive} {
-		if a := s.apply(Event{Kind: Asked, Request: &request.Request{Kind: kind}}); !errors.Is(a.Err(), request.ErrUpgrading) || a.Guarded {
+		if a := s.apply(Event{Kind: Asked, Request: &request.Request{Kind: kind}}); !errors.Is(a.Err(), request.ErrOldEdition) || a.Guarded {
 			t.Errorf("%s: %+v", kind, a)
 		}
 	}

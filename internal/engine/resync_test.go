@@ -109,7 +109,7 @@ func TestFirstRulesTreatAnAnswerAsAnEdit(t *testing.T) {
 	s.reconnect("ada", 3, ``)
 	s.answers("ada", `{"a":{"x":1}}`)
 	s.wantState(`{"a":{"x":1}}`)
-	if _, err := s.request(&request.Request{Kind: request.AskRestore, Text: []byte(`{"timestamp":0,"state":{}}`)}).Outcome(); err != request.ErrUpgrading { //nolint:errorlint // it is not wrapped
+	if _, err := s.request(&request.Request{Kind: request.AskRestore, Text: []byte(`{"timestamp":0,"state":{}}`)}).Outcome(); err != request.ErrOldEdition { //nolint:errorlint // it is not wrapped
 		t.Error(err)
 	}
 	s.wantState(`{"a":{"x":1}}`)

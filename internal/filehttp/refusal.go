@@ -36,7 +36,6 @@ var refusals = []struct {
 	{filestore.ErrLimited, Refusal{"limited", http.StatusTooManyRequests, 10, ""}},
 	{filestore.ErrDamaged, Refusal{"file_damaged", http.StatusInternalServerError, 0, "the file is damaged"}},
 	{driver.ErrClosed, Refusal{"draining", http.StatusServiceUnavailable, 1, "the server is restarting"}},
-	{request.ErrUpgrading, Refusal{"draining", http.StatusServiceUnavailable, 5, "the server is being upgraded"}},
 	{driver.ErrNoMemory, Refusal{"overloaded", http.StatusServiceUnavailable, 2, "the server has no memory left for files"}},
 	{request.ErrNoSpace, Refusal{"storage_down", http.StatusServiceUnavailable, 30, "the server has no space left for files"}},
 }

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/weftsync/weft/room"
 )
@@ -119,25 +118,10 @@ func TestPreconditionsHoldWhenTheChangeIsMade(t *testing.T) {
 	y.do("DELETE", "/v1/rooms/r", "", "If-None-Match", `"3"`).is(http.StatusNoContent, "")
 }
 
-// upgrading is a cluster with a node of an earlier release.
-type upgrading struct{ room.Host }
-
-func (upgrading) CreateGuarded(context.Context, string, *room.Snapshot, room.Guard) (room.Info, error) {
-	return room.Info{}, room.ErrUpgrading
-}
-
-func (upgrading) DeleteGuarded(context.Context, string, time.Duration, room.Guard) error {
-	return room.ErrUpgrading
-}
-
 func TestHostsWithoutGuards(t *testing.T) {
-	for status, host := range map[int]room.Host{
-		http.StatusBadRequest: struct{ room.Host }{start(t).host}, http.StatusServiceUnavailable: upgrading{start(t).host},
-	} {
-		x := serve(t, host)
-		x.do("PUT", "/v1/rooms/r", example, idempotencyKey, "k")
-		x.do("DELETE", "/v1/rooms/r", "", idempotencyKey, "k").refused(status, "")
-		x.do("DELETE", "/v1/rooms/r", "", "If-Match", `"6"`).refused(status, "")
-		x.get(doc).is(http.StatusOK, example)
-	}
+	x := serve(t, struct{ room.Host }{start(t).host})
+	x.do("PUT", "/v1/rooms/r", example, idempotencyKey, "k")
+	x.do("DELETE", "/v1/rooms/r", "", idempotencyKey, "k").refused(http.StatusBadRequest, "")
+	x.do("DELETE", "/v1/rooms/r", "", "If-Match", `"6"`).refused(http.StatusBadRequest, "")
+	x.get(doc).is(http.StatusOK, example)
 }

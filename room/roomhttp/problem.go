@@ -85,7 +85,6 @@ var problems = []struct {
 	{driver.ErrRedisShort, http.StatusServiceUnavailable, "nothing has changed; try again, or give Redis more memory"},
 	{room.ErrFull, http.StatusServiceUnavailable, "try again later"},
 	{room.ErrNoMemory, http.StatusServiceUnavailable, "nothing has changed; try again later"},
-	{room.ErrUpgrading, http.StatusServiceUnavailable, "nothing has changed, so try again when all nodes run this release"},
 	{room.ErrNoNode, http.StatusNotFound, "GET /v1/nodes lists the nodes"},
 	{room.ErrTraced, http.StatusServiceUnavailable, "try again when another trace has ended"},
 	{room.ErrNotObeyed, http.StatusServiceUnavailable, "GET /v1/nodes shows its state"},

@@ -199,11 +199,7 @@ func (a *api) createOnce(x *exchange, id string, s *room.Snapshot, g room.Guard)
 	if !ok || g.Key == "" {
 		return room.Info{}, errUnguarded
 	}
-	info, err := host.CreateGuarded(x.r.Context(), id, s, g)
-	if errors.Is(err, room.ErrUpgrading) {
-		err = errUnguarded
-	}
-	return info, err
+	return host.CreateGuarded(x.r.Context(), id, s, g)
 }
 
 // erases reports whether the request is for an erasure.

@@ -20,7 +20,7 @@ type Answer struct {
 	Bans    []meta.Ban `json:"bans,omitempty"`
 	// Subjects has the measures about subjects, in the answer to an [AskBans].
 	Subjects []meta.Measure `json:"subjects,omitempty"`
-	// Removal is set in the answer to an [AskBans] with [Request.Whole], from release 0.6 on.
+	// Removal is set in the answer to an [AskBans] with [Request.Whole].
 	Removal *Removal `json:"removal,omitempty"`
 	// Restored is set if a restore or a revert was carried out.
 	Restored *meta.Restored `json:"restored,omitempty"`
@@ -30,7 +30,7 @@ type Answer struct {
 	Missing meta.Positions `json:"missing,omitempty"`
 	// Violations has the violations for which the request was refused, or which the room has repaired.
 	Violations rules.List `json:"violations,omitzero"`
-	// Guarded is set if the room knew the guarded request or the [AskModerate]; see [GuardedOutcome].
+	// Guarded is set if the room knew the guarded request or the [AskModerate]. A node of release 0.9 requires it.
 	Guarded bool `json:"guarded,omitempty"`
 	// Snapshot is the result of a read, and Patches is the patches that a write has applied.
 	Snapshot *document.Snapshot `json:"-"`
@@ -60,8 +60,8 @@ var (
 	ErrManyKeys = errors.New("too many writes with an idempotency key in the last few minutes")
 )
 
-// ErrUpgrading means that nothing was done, because the request needs a newer release on all nodes.
-var ErrUpgrading = errors.New("the cluster has nodes of an earlier release, or had some a few seconds ago")
+// ErrOldEdition means that nothing was done, because the request is in an old log whose edition does not know it.
+var ErrOldEdition = errors.New("the log's edition does not know the request")
 
 // ErrErased means that nothing was done, because the room has been erased since the request's [Past].
 var ErrErased = errors.New("the room has been erased")
@@ -74,7 +74,7 @@ const BreaksRules = "breaks rules"
 
 var refusals = map[string]error{
 	"no room": ErrNoRoom, "exists": ErrExists, "changed": ErrChanged, "key reused": ErrKeyReused, "too large": ErrTooLarge, "too many keys": ErrManyKeys,
-	"bad patch": patch.ErrMalformed, "bad snapshot": document.ErrBadSnapshot, "upgrading": ErrUpgrading, "erased": ErrErased,
+	"bad patch": patch.ErrMalformed, "bad snapshot": document.ErrBadSnapshot, "upgrading": ErrOldEdition, "erased": ErrErased,
 }
 
 // Err returns why the request was refused, or nil if it was not.
@@ -96,17 +96,14 @@ func (a *Answer) Err() error {
 // Outcome returns the outcome of a restore, from the answer to its request.
 func (a *Answer) Outcome() (meta.Restored, error) {
 	if a.Restored == nil {
-		return meta.Restored{}, ErrUpgrading // an earlier release does nothing with a request that it does not know
+		return meta.Restored{}, ErrOldEdition
 	}
 	return *a.Restored, nil
 }
 
-// GuardedOutcome returns the outcome of a guarded request, from the result of sending it.
-func GuardedOutcome(a *Answer, err error) (meta.Info, error) {
-	switch {
-	case a != nil && a.Refused != RoomFailed && !a.Guarded:
-		return meta.Info{}, ErrUpgrading
-	case err != nil:
+// InfoOf returns the description of the room, from the result of sending a request.
+func InfoOf(a *Answer, err error) (meta.Info, error) {
+	if err != nil {
 		return meta.Info{}, err
 	}
 	return a.Info, nil

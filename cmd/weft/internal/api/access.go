@@ -40,7 +40,7 @@ func (c *Client) Measures(ctx context.Context, id string) ([]room.Measure, error
 		Subject    string
 		Ban, Grant *measure
 	}](ctx, c, Path("rooms", id, "subjects"))
-	if err != nil && !isUnsupported(err) { // releases before 0.5 ban only clients
+	if err != nil {
 		return nil, err
 	}
 	list := meta.Measures(meta.Record{Bans: bans}, 0)
@@ -74,13 +74,7 @@ func (c *Client) Moderate(ctx context.Context, id string, m room.Measure, d time
 	} else {
 		_, err = c.JSON(ctx, Request{Method: http.MethodDelete, Path: path}, nil)
 	}
-	switch {
-	case !isUnsupported(err):
-		return mapStatus(err, map[int]error{http.StatusBadRequest: room.ErrBadMeasure})
-	case m.Client == "":
-		return errors.New("the server runs an earlier version, which has no bans and grants of subjects: upgrade it")
-	}
-	return errors.New("the server runs an earlier version, which can ban only clients that are connected: upgrade it, or stop it and import into its storage")
+	return mapStatus(err, map[int]error{http.StatusBadRequest: room.ErrBadMeasure})
 }
 
 // set sends a change that is safe to repeat.
@@ -111,7 +105,7 @@ func (r Revocations) All(ctx context.Context) (map[string]time.Time, error) {
 			return nil, nil
 		}
 	}
-	if isUnsupported(err) { // an application that serves the API need not have a list
+	if isUnknownRoute(err) { // an application that serves the API need not have a list
 		return nil, nil
 	}
 	ends := make(map[string]time.Time, len(items))

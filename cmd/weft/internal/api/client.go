@@ -25,8 +25,6 @@ type Client struct {
 	OnBehalfOf string
 	// Repair means that a new room's document is repaired if it breaks the rules. Only a server with rules knows that.
 	Repair bool
-	// Outdated, if set, is called when an export may be incomplete because the server runs an earlier version.
-	Outdated func()
 	// Progress, if set, lets any request that the server has refused be repeated for as long as the server makes progress.
 	Progress *Progress
 }
@@ -154,7 +152,7 @@ func (c *Client) attempt(ctx context.Context, r Request) (_ *http.Response, paus
 		p.Title = http.StatusText(p.Status)
 	}
 	switch {
-	case p.Status == http.StatusNotModified, p.upgrading():
+	case p.Status == http.StatusNotModified:
 	case p.Status == http.StatusServiceUnavailable || p.Status == http.StatusTooManyRequests || p.Status == http.StatusGatewayTimeout:
 		seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 		pause = time.Duration(max(1, seconds)) * time.Second

@@ -22,22 +22,11 @@ func (c *Client) firstPage(ctx context.Context) (p exportPage, err error) {
 	return p, err
 }
 
-// ExportIDs implements [room.Exporter]. A server of an earlier version lists
-// only the rooms that exist and that it can read; see [Client.Outdated].
+// ExportIDs implements [room.Exporter].
 func (c *Client) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
 	var p exportPage
-	if err := c.get(ctx, "/export", o, &p); !isUnsupported(err) {
-		return p.Items, p.Next != nil, err
-	}
-	if c.Outdated != nil {
-		c.Outdated()
-	}
-	var rooms page[room.Info]
-	err = c.get(ctx, "/rooms", o, &rooms)
-	for _, r := range rooms.Items {
-		ids = append(ids, r.ID)
-	}
-	return ids, rooms.Next != nil, err
+	err = c.get(ctx, "/export", o, &p)
+	return p.Items, p.Next != nil, err
 }
 
 // ExportIDsInRedis is [Client.ExportIDs] without the rooms that are only in a cluster's archive.
@@ -52,9 +41,6 @@ func (c *Client) ExportIDsInRedis(ctx context.Context, o room.ListOptions) (ids 
 // Unlisted implements [room.Unlister].
 func (c *Client) Unlisted(ctx context.Context) ([]string, error) {
 	p, err := c.firstPage(ctx)
-	if isUnsupported(err) {
-		return nil, nil
-	}
 	return p.Unlisted, err
 }
 
@@ -62,9 +48,6 @@ func (c *Client) Unlisted(ctx context.Context) ([]string, error) {
 // together with an error.
 func (c *Client) Export(ctx context.Context, id string) (*room.Snapshot, error) {
 	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: Path("rooms", id, "export"), Retry: true})
-	if isUnsupported(err) {
-		return c.exportInParts(ctx, id)
-	}
 	if err != nil {
 		return nil, mapStatus(err, map[int]error{http.StatusNotFound: room.ErrNoRoom})
 	}
@@ -78,20 +61,4 @@ func (c *Client) Export(ctx context.Context, id string) (*room.Snapshot, error) 
 		err = errors.New("its bans are left out: the API key needs the scope sessions")
 	}
 	return s, err
-}
-
-// exportInParts reads a room from a server of an earlier version.
-func (c *Client) exportInParts(ctx context.Context, id string) (*room.Snapshot, error) {
-	s, err := c.Document(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	if s, err = s.WithRecord([]byte(`{"created":true}`)); err != nil {
-		return nil, err
-	}
-	bans, err := c.Bans(ctx, id)
-	if err != nil {
-		err = fmt.Errorf("any bans are left out: %w", err)
-	}
-	return s.WithBans(bans), err
 }

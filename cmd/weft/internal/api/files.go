@@ -13,12 +13,9 @@ import (
 	"github.com/weftsync/weft/internal/filestore"
 )
 
-// RoomsWithFiles lists the rooms that have files, and whose ids begin with prefix. A server of an earlier version has none.
+// RoomsWithFiles lists the rooms that have files, and whose ids begin with prefix.
 func (c *Client) RoomsWithFiles(ctx context.Context, prefix string) ([]string, error) {
 	rooms, err := all[string](ctx, c, "/files")
-	if isUnsupported(err) {
-		return nil, nil
-	}
 	return slices.DeleteFunc(rooms, func(id string) bool { return !strings.HasPrefix(id, prefix) }), err
 }
 
@@ -34,9 +31,6 @@ type Files struct {
 // All describes all files. If the server has files turned off, that is an error only for a room that is known to have some.
 func (f Files) All(ctx context.Context) ([]filestore.Info, error) {
 	list, err := all[filestore.Info](ctx, f.client, Path("rooms", f.room, "files"))
-	if isUnsupported(err) {
-		return nil, nil
-	}
 	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusNotImplemented {
 		if rooms, _ := f.client.RoomsWithFiles(ctx, f.room); !slices.Contains(rooms, f.room) {
 			return nil, nil
@@ -65,9 +59,6 @@ func (f Files) Put(ctx context.Context, u filestore.Upload) (info filestore.Info
 		Method: http.MethodPut, Path: Path("rooms", f.room, "files", u.ID), Body: body, Retry: true,
 		Header: http.Header{"Content-Type": {"application/octet-stream"}},
 	})
-	if isUnsupported(err) {
-		return info, false, errors.New("the server runs an earlier version, which keeps no files")
-	}
 	if err != nil {
 		return info, false, err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/weftsync/weft/room"
@@ -15,13 +14,8 @@ import (
 // lacks for that.
 func (c *Client) History(ctx context.Context, r Request, into any) (text []byte, err error) {
 	text, err = c.JSON(ctx, r, into)
-	p, refused := errors.AsType[*Problem](err)
-	switch {
-	case !refused:
-	case isUnsupported(err), p.Status == http.StatusBadRequest && strings.Contains(p.Detail, "is not a known field"):
-		err = mappedError{errors.New("the server runs an earlier version, which has no history: upgrade it"), err}
-	case p.Status == http.StatusNotImplemented, p.Status == http.StatusGone: // the rest of the detail suits any caller
-		err = mappedError{errors.New(p.Detail), err}
+	if p, ok := errors.AsType[*Problem](err); ok && (p.Status == http.StatusNotImplemented || p.Status == http.StatusGone) {
+		err = mappedError{errors.New(p.Detail), err} // the rest of the detail suits any caller
 	}
 	return text, err
 }

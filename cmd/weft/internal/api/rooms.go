@@ -5,9 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -20,22 +18,17 @@ import (
 // mapStatus attaches to err the [room.Host] error that its HTTP status stands for.
 func mapStatus(err error, of map[int]error) error {
 	var p *Problem
-	if errors.As(err, &p) && of[p.Status] != nil {
+	if errors.As(err, &p) && of[p.Status] != nil && !isUnknownRoute(err) {
 		return mappedError{err, of[p.Status]}
 	}
 	return err
 }
 
-// isUnsupported reports whether the server rejected a route or parameter as unknown, as earlier versions do.
-func isUnsupported(err error) bool {
-	var p *Problem
-	return errors.As(err, &p) && (p.Status == http.StatusMethodNotAllowed ||
-		p.Status == http.StatusNotFound && strings.HasPrefix(p.Detail, "there is nothing at this address") ||
-		p.Status == http.StatusBadRequest && strings.HasPrefix(p.Detail, "unknown parameter"))
+// isUnknownRoute reports whether a 404 is about the address, and says nothing about a room.
+func isUnknownRoute(err error) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && p.Status == http.StatusNotFound && strings.HasPrefix(p.Detail, "there is nothing at this address")
 }
-
-// upgrading reports whether the problem stands for [room.ErrUpgrading].
-func (p *Problem) upgrading() bool { return strings.HasPrefix(p.Detail, room.ErrUpgrading.Error()) }
 
 // Is recognizes [room.ErrDamaged], which any call on a room may report, of the archive or of Redis.
 func (p *Problem) Is(target error) bool {
@@ -99,32 +92,6 @@ func (c *Client) Document(ctx context.Context, id string, keys ...string) (*room
 	return s, nil
 }
 
-// Write changes a document, as [room.Host] does. It generates a key if there is none, so that it
-// can retry.
-func (c *Client) Write(ctx context.Context, id string, w room.Write) (timestamp int64, err error) {
-	body, err := json.Marshal(struct {
-		Patches json.RawMessage `json:"documentPatches"`
-		Client  string          `json:"clientId,omitempty"`
-	}{w.Patches, w.Client})
-	if err != nil {
-		return 0, fmt.Errorf("%w: this is not JSON", room.ErrBadPatch)
-	}
-	if w.Key == "" {
-		w.Key = NewKey()
-	}
-	header := http.Header{"Idempotency-Key": {w.Key}}
-	if w.If != nil {
-		header.Set("If-Match", `"`+strconv.FormatInt(*w.If, 10)+`"`)
-	}
-	var answer struct {
-		Timestamp int64 `json:"timestamp"`
-	}
-	_, err = c.JSON(ctx, Request{Method: http.MethodPatch, Path: Path("rooms", id, "document"), Header: header, Body: body, Retry: true}, &answer)
-	return answer.Timestamp, mapStatus(err, map[int]error{
-		http.StatusNotFound: room.ErrNoRoom, http.StatusPreconditionFailed: room.ErrChanged, http.StatusRequestEntityTooLarge: room.ErrTooLarge,
-	})
-}
-
 // Create makes a room, as [room.Host] does.
 func (c *Client) Create(ctx context.Context, id string, s *room.Snapshot) (info room.Info, err error) {
 	var body []byte
@@ -143,8 +110,7 @@ func (c *Client) Create(ctx context.Context, id string, s *room.Snapshot) (info 
 	})
 }
 
-// Restore implements [room.Restorer] for a document and a dry run. It also returns [room.ErrUpgrading]
-// if the server is of an earlier version.
+// Restore implements [room.Restorer] for a document and a dry run.
 func (c *Client) Restore(ctx context.Context, id string, r room.Restore) (done room.Restored, err error) {
 	body := bytes.NewBufferString(`{"dryRun":` + strconv.FormatBool(r.DryRun) + `,"document":`)
 	if _, err := r.Document.WithBooleanExists().WriteTo(body); err != nil {
@@ -154,22 +120,13 @@ func (c *Client) Restore(ctx context.Context, id string, r room.Restore) (done r
 	err = c.withRepairs(ctx, Request{
 		Method: http.MethodPost, Path: Path("rooms", id, "restore"), Header: http.Header{"Idempotency-Key": {NewKey()}}, Body: body.Bytes(), Retry: true,
 	}, &done)
-	var p *Problem
-	if isUnsupported(err) || errors.As(err, &p) && (p.upgrading() || p.Status == http.StatusNotImplemented) {
-		return done, mappedError{err, room.ErrUpgrading}
-	}
 	return done, mapStatus(err, map[int]error{http.StatusNotFound: room.ErrNoRoom, http.StatusRequestEntityTooLarge: room.ErrTooLarge})
 }
 
-// Delete deletes a room, as [room.Host] does. A server of an earlier version closes it for as long
-// as it is configured to.
+// Delete deletes a room, as [room.Host] does.
 func (c *Client) Delete(ctx context.Context, id string, closedFor time.Duration) error {
 	r := Request{Method: http.MethodDelete, Path: Path("rooms", id), Query: url.Values{"closedFor": {closedFor.String()}}}
 	_, err := c.JSON(ctx, r, nil)
-	if isUnsupported(err) {
-		r.Query = nil
-		_, err = c.JSON(ctx, r, nil)
-	}
 	return mapStatus(err, map[int]error{http.StatusNotFound: room.ErrNoRoom})
 }
 

@@ -16,13 +16,10 @@ const (
 	Enforced = "enforce"
 )
 
-// RulesMode returns the mode of the server's rules. For an earlier version it returns [NoRules].
+// RulesMode returns the mode of the server's rules.
 func (c *Client) RulesMode(ctx context.Context) (string, error) {
 	var answer struct{ Mode string }
 	_, err := c.JSON(ctx, Request{Method: http.MethodGet, Path: "/rules", Retry: true}, &answer)
-	if isUnsupported(err) {
-		return NoRules, nil
-	}
 	return answer.Mode, err
 }
 
@@ -87,8 +84,6 @@ func (c *Client) Check(ctx context.Context, id string, repair bool) (done Checke
 	if repair {
 		r.Method, r.Path = http.MethodPost, Path("rooms", id, "repair")
 	}
-	if _, err = c.JSON(ctx, r, &done); isUnsupported(err) {
-		return done, err
-	}
+	_, err = c.JSON(ctx, r, &done)
 	return done, mapStatus(err, map[int]error{http.StatusNotFound: room.ErrNoRoom})
 }

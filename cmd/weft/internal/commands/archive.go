@@ -258,7 +258,7 @@ func (p program) archiveWarm() cli.Command {
 			return fmt.Errorf("not all rooms are in Redis: %w", err)
 		}
 		_, err = fmt.Fprintf(p.Stdout, "all rooms are in Redis (%d), and stay there\n"+
-			"You can now restart the nodes one by one without --archive-url, or with an earlier release. To let unused rooms leave Redis again, run weft archive warm --undo.\n", rooms)
+			"You can now restart the nodes one by one without --archive-url. To let unused rooms leave Redis again, run weft archive warm --undo.\n", rooms)
 		return err
 	}}
 }

@@ -3,11 +3,7 @@ package commands
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -227,42 +223,4 @@ func TestExportWithAKeyThatOnlyReadsRooms(t *testing.T) {
 	if documents(t, backup)["team/kept"] == nil {
 		t.Error("the document is left out, too")
 	}
-}
-
-// earlier serves a site's API without what was added to it for backups.
-func earlier(t *testing.T, s *site) string {
-	t.Helper()
-	to, err := url.Parse(s.url)
-	must(t, err)
-	proxy := httputil.NewSingleHostReverseProxy(to)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch path := r.URL.Path; {
-		case strings.HasSuffix(path, "/export"), strings.HasSuffix(path, "/restore"):
-			r.URL.Path, r.URL.RawPath = "/v1/unknown", ""
-		case strings.Contains(path, "/bans/") && r.Method == http.MethodPut:
-			r.Method = http.MethodPost
-		case r.URL.Query().Has("closedFor"):
-			r.URL.RawQuery = "unknown"
-		}
-		body, _ := io.ReadAll(r.Body)
-		r.Body = io.NopCloser(strings.NewReader(string(body))) // the site may answer before it has read it
-		proxy.ServeHTTP(w, r)
-	}))
-	t.Cleanup(server.Close)
-	return server.URL
-}
-
-func TestBackupWithAnEarlierServer(t *testing.T) {
-	s, partial, whole := filledSite(t), t.TempDir(), t.TempDir()
-	old := earlier(t, s)
-	code, out, stderr := weft.Run(t, nil, "export", "--dir", partial, "--api-url", old)
-	if code != cli.ExitOK || out != "rooms: 2 exported; revocations: 1 exported\n" || !strings.Contains(stderr, "does not list deleted or unreadable rooms") {
-		t.Errorf("status %d, %q, %q", code, out, stderr)
-	}
-	s.write(t, "team/kept", "ruined")
-	succeeds(t, "rooms: 1 restored, 1 unchanged\n", "import", partial, "--api-url", old, "--if-exists", "restore", "--verify")
-
-	must(t, s.Ban(t.Context(), "gone", "troll", 0, ""))
-	succeeds(t, "rooms: 1 exported, 1 deleted\n", "export", "gone", "team/kept", "--dir", whole, "--api-url", s.url)
-	contains(t, fails(t, "import", whole, "--api-url", earlier(t, newSite(t)), "--verify"), "rooms: 1 deleted, 1 failed", `"team/kept": its bans are left out`)
 }

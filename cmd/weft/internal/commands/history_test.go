@@ -191,12 +191,12 @@ func TestHistoryCommandsRefuse(t *testing.T) {
 	} {
 		contains(t, asks(t, url, cli.ExitSetting, strings.Fields(line)...), want)
 	}
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	wrong := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		(&roomhttp.Problem{Status: http.StatusNotFound, Detail: "there is nothing at this address"}).Answer(w)
 	}))
-	defer old.Close()
+	defer wrong.Close()
 	for _, line := range []string{"history r", "versions r", "restore r --at 1", "revert r --client c --since 1", "export r --at 1 --dir " + t.TempDir()} {
 		contains(t, asks(t, url, cli.ExitFailed, strings.Fields(line)...), "--archive-url")
-		contains(t, asks(t, old.URL, cli.ExitFailed, strings.Fields(line)...), "earlier version")
+		contains(t, asks(t, wrong.URL, cli.ExitFailed, strings.Fields(line)...), "nothing at this address")
 	}
 }

@@ -185,10 +185,6 @@ func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (to tr
 	case p.redis != nil:
 		return p.joinAlone(ctx, stderr)
 	}
-	p.Outdated = sync.OnceFunc(func() {
-		fmt.Fprintln(stderr, "weft: the server runs an earlier version, which does not list deleted or unreadable rooms: "+
-			"if it has any, they are left out. To include them, stop it and export its storage")
-	})
 	return transfer.Destination{Rooms: &p.Client, Revocations: p.Revocations()}, func() error { return nil }, nil
 }
 

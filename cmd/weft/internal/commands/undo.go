@@ -170,7 +170,7 @@ func howToUndo(ctx context.Context, r *remote, id, author string, done roomhttp.
 	return command("revert", fmt.Sprintf(" --client %s --since %s --until %[2]s", author, at))
 }
 
-// counts describes what a restore or a revert has changed. A server of an earlier version counts no shapes.
+// counts describes what a restore or a revert has changed.
 func counts(done roomhttp.Restored) string {
 	text := fmt.Sprintf("components: %d created, %d changed, %d deleted", done.Created, done.Changed, done.Deleted)
 	if n := done.Entities; n != (roomhttp.Entities{}) {

@@ -18,7 +18,6 @@ type Rooms interface {
 	room.Restorer
 	room.Moderator
 	Document(ctx context.Context, room string, keys ...string) (*room.Snapshot, error)
-	Write(ctx context.Context, room string, w room.Write) (timestamp int64, err error)
 	Create(ctx context.Context, room string, s *room.Snapshot) (room.Info, error)
 	Delete(ctx context.Context, room string, closedFor time.Duration) error
 }
