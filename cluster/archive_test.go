@@ -14,7 +14,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/testutil/poll"
@@ -411,7 +410,7 @@ func TestSwitchingTheArchiveOnAndOff(t *testing.T) {
 	mine := roomOf(n)
 	editAndLeave(t, n, mine, "k/N")
 	s.awaitArchived(mine, "k/N")
-	if n.current.Load().archiver.Cold() {
+	if s.redis.HExists(ctx, backendKeys.Archive(), "cold").Val() {
 		t.Error("rooms may go cold beside a node without the archive")
 	}
 	leave(t, old)
@@ -427,13 +426,6 @@ func TestSwitchingTheArchiveOnAndOff(t *testing.T) {
 	if _, err := Join(ctx, other); !errors.Is(err, ErrUnfit) {
 		t.Errorf("a node with another archive: %v", err)
 	}
-	s.redis.HSet(ctx, backendKeys.Downgrade(), "version", format.Oldest) // as an earlier release asks
-	versions := newVersions(n.current.Load())                            // the node's own belongs to its goroutine
-	check(t, versions.update(ctx))
-	if got := versions.written(); got < format.Cold || !s.redis.SIsMember(ctx, backendKeys.Version(replog.PartitionOf("a"), format.Cold), "").Val() {
-		t.Errorf("an earlier release could join: version %d", got)
-	}
-	s.redis.Del(ctx, backendKeys.Downgrade())
 
 	if count, next, err := n.Warm(ctx, ""); err != nil || next != "" || count != len(rooms)+1 {
 		t.Fatalf("Warm: %d, %q, %v", count, next, err)

@@ -83,7 +83,7 @@ func TestRedisIsEmptiedUnderAMixedCluster(t *testing.T) {
 	crash(without) // a clean stop would wait for the lease that it no longer gets
 }
 
-// The node never reads the field cold again, like one of an earlier release.
+// The node never reads the field cold again.
 func TestNoRoomOpensWhileANodeWithoutTheArchiveRemains(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for seconds")

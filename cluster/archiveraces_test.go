@@ -13,10 +13,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -148,28 +146,4 @@ func TestNewRedisWhoseClockIsBehind(t *testing.T) {
 	w.awaitFrame(`"kept/N"`)
 	w.drawn("after/N")
 	s.awaitArchived("room", "after/N")
-}
-
-// An earlier release lowers the version by itself once it finds no later data, and an emptied Redis has none.
-func TestEarlierReleaseWaitsAfterRedisWasEmptied(t *testing.T) {
-	s, ctx := newTestBackends(t), t.Context()
-	check(t, s.direct.Save(ctx, "room", oneKey(t, "kept/N", 7)))
-	n := s.node("a")
-	poll.Until(t, "the node to know that rooms may be cold", n.current.Load().archiver.Cold)
-	waitsFor := func() (partitions int) {
-		for p := range replog.Partitions {
-			if s.redis.SIsMember(ctx, backendKeys.Version(p, format.Cold), "").Val() {
-				partitions++
-			}
-		}
-		return partitions
-	}
-	if waitsFor() == 0 {
-		t.Error("an earlier release could join")
-	}
-	_, _, err := n.Warm(ctx, "")
-	check(t, err)
-	if left := waitsFor(); left > 0 {
-		t.Errorf("an earlier release still waits for %d partitions", left)
-	}
 }

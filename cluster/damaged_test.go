@@ -281,6 +281,9 @@ func requestRollback(t *testing.T, db *redis.Client, until string, holds func() 
 }
 
 func TestRollbackWaitsOnlyForADamagedRoomThatItNames(t *testing.T) {
+	if format.OldestWritten == format.Newest {
+		t.Skip("it needs two versions to write; make test-faults runs it with the tag weftnext")
+	}
 	t.Parallel()
 	for name, damage := range map[string]func(*testing.T, *redis.Client){"gone": evict("r", "d", "s"), "damaged": flipByte} {
 		t.Run(name, func(t *testing.T) {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -13,6 +14,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/gossip"
+	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/ring"
@@ -26,15 +29,14 @@ import (
 // It is raised once all members have supported a newer version for a while. It is lowered when a
 // joining node does not support it: that node requests a downgrade and waits until the others have
 // rewritten everything; see internal/owner/saver.go. A cluster can thus be upgraded and rolled
-// back one node at a time.
+// back one node at a time, between this release and the previous one.
 type versions struct {
 	inc     *incarnation
 	current atomic.Int64
 
-	upgradableSince  time.Time      // when all members began to support a newer version; zero if they do not
-	behind           bool           // already logged that this build cannot read the cluster's version
-	downgradeWarning rate.Sometimes // limits the warning about a downgrade that cold rooms prevent
-	rulesWarning     rate.Sometimes // limits the warning about rules that are not enforced yet
+	upgradableSince time.Time      // when all members began to support a newer version; zero if they do not
+	behind          bool           // already logged that this build cannot read the cluster's version
+	tooOldWarning   rate.Sometimes // limits the warning about a node that can never join
 }
 
 const (
@@ -48,7 +50,7 @@ const (
 )
 
 func newVersions(i *incarnation) *versions {
-	v := &versions{inc: i, downgradeWarning: rate.Sometimes{Interval: time.Minute}, rulesWarning: rate.Sometimes{Interval: time.Minute}}
+	v := &versions{inc: i, tooOldWarning: rate.Sometimes{Interval: time.Minute}}
 	v.current.Store(format.Newest)
 	return v
 }
@@ -57,7 +59,7 @@ func newVersions(i *incarnation) *versions {
 func (v *versions) written() int { return int(v.current.Load()) }
 
 // prepare picks the version to write before the node joins. Any error not from Redis says what the
-// node is waiting for, or that it can never join.
+// node is waiting for.
 func (v *versions) prepare(ctx context.Context) error {
 	cluster, requested, err := v.fetch(ctx)
 	switch {
@@ -65,8 +67,11 @@ func (v *versions) prepare(ctx context.Context) error {
 		return err
 	case cluster == 0:
 		cluster = format.Newest
-	case cluster < format.Oldest:
-		return redishealth.Unfit("the cluster writes format version %d, and this build of Weft reads %s: upgrade to a release between the two first", cluster, format.Known())
+	case cluster < format.OldestWritten:
+		if err := v.leaveOldFormat(ctx, cluster); err != nil {
+			return err
+		}
+		cluster = format.OldestWritten
 	case cluster > format.Newest:
 		if err := v.downgrade(ctx, cluster); err != nil {
 			return err
@@ -77,8 +82,27 @@ func (v *versions) prepare(ctx context.Context) error {
 	return nil
 }
 
+// leaveOldFormat raises the version of a cluster that writes one which this build only reads. While nodes are running, it
+// returns an error that says so. Those that were killed stop counting when their leases expire.
+func (v *versions) leaveOldFormat(ctx context.Context, cluster int) error {
+	running, err := lease.List(ctx, v.inc.Control, v.inc.Keys.Leases())
+	if err != nil {
+		return err
+	}
+	if len(running) > 0 {
+		example := gossip.NameOf(slices.Min(slices.Collect(maps.Keys(running))))
+		return redishealth.Errorf("nodes of an old release are running (%d, such as %q): they write format version %d, and this release cannot share a cluster with them; "+
+			"stop all of them, and this node then takes over their rooms", len(running), example, cluster)
+	}
+	if err := v.move(ctx, cluster, format.OldestWritten); err != nil {
+		return err
+	}
+	v.inc.Log.Info("no node of an old release is running, so the cluster's format version is raised", "version", format.OldestWritten, "before", cluster)
+	return nil
+}
+
 // fetch returns the cluster's version (0 if unset) and the requested downgrade version (the newest
-// version if there is no request).
+// version if there is no request that this build can grant).
 func (v *versions) fetch(ctx context.Context) (cluster, requested int, err error) {
 	k := v.inc.Keys
 	pipe := v.inc.Control.Pipeline()
@@ -93,7 +117,20 @@ func (v *versions) fetch(ctx context.Context) (cluster, requested int, err error
 			return 0, 0, err
 		}
 	}
-	return numbers[0], max(numbers[1], format.Oldest), nil
+	cluster, requested = numbers[0], numbers[1]
+	if requested < format.OldestWritten {
+		return cluster, format.Newest, v.refuseDowngrade(ctx, requested)
+	}
+	return cluster, requested, nil
+}
+
+// refuseDowngrade deletes a request for a version that this build does not write. Its sender would otherwise lower the
+// version itself after propagationDelay, if Redis had no later data yet.
+func (v *versions) refuseDowngrade(ctx context.Context, requested int) error {
+	v.tooOldWarning.Do(func() {
+		v.inc.Log.Warn("a node of an old release is waiting to join, and never will: stop it or upgrade it", "version", requested)
+	})
+	return v.inc.Control.Del(ctx, v.inc.Keys.Downgrade()).Err()
 }
 
 // run follows the cluster's version until ctx ends.
@@ -113,6 +150,10 @@ func (v *versions) update(ctx context.Context) error {
 	if cluster == 0 { // Redis lost it
 		return redishealth.Agree(ctx, v.inc.Control, v.inc.Keys.Prefix, ring.Parameters(v.written()))
 	}
+	if cluster < format.OldestWritten { // Redis has lost the later version; the next incarnation waits for any old nodes
+		v.inc.End(fmt.Errorf("the cluster has gone back to format version %d, which this release does not write", cluster))
+		return nil
+	}
 	if cluster > format.Newest { // the cluster upgraded while this node was joining
 		err := v.downgrade(ctx, cluster)
 		if waits := (*redishealth.Error)(nil); errors.As(err, &waits) {
@@ -125,20 +166,7 @@ func (v *versions) update(ctx context.Context) error {
 	}
 	v.behind = false
 	common, all := v.commonVersion()
-	floor := format.Oldest
-	if v.inc.archiver.Cold() {
-		if floor = min(cluster, format.Cold); requested < floor {
-			v.downgradeWarning.Do(func() {
-				v.inc.Log.Warn("a node of an earlier release is waiting to join, but it would take rooms that are only in the archive for empty ones; run `weft archive warm` first")
-			})
-		}
-	}
-	v.switchTo(max(floor, min(cluster, requested, common))) // without a gossip key, anyone can understate a member's version
-	if v.inc.config.Rules != nil && common < format.Rules {
-		v.rulesWarning.Do(func() {
-			v.inc.Log.Warn("a node of an earlier release is in the cluster: until it has left, the rules about trees and maxEntities hold for nobody, and the others only for writes that reach a newer node")
-		})
-	}
+	v.switchTo(max(format.OldestWritten, min(cluster, requested, common))) // without a gossip key, anyone can understate a member's version
 	switch {
 	case common <= cluster || !all || requested < format.Newest:
 		v.upgradableSince = time.Time{}
@@ -173,7 +201,6 @@ func (v *versions) switchTo(version int) {
 		return
 	}
 	v.inc.Log.Info("shared data is now written in another format version", "version", version, "before", before)
-	v.inc.edge.VersionChanged()
 	v.inc.ownership.WakeUp() // the ring may have changed
 	if err := v.inc.gossip.Rebroadcast(); err != nil {
 		v.inc.Log.Warn("other nodes will learn this node's format version later", "error", err)

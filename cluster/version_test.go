@@ -83,7 +83,7 @@ func TestVersionsFollowTheMembers(t *testing.T) {
 		t.Errorf("version with an older node = %d", common)
 	}
 	v := newVersions(a)
-	if err := v.update(t.Context()); err != nil || v.written() != max(format.Oldest, format.Newest-1) {
+	if err := v.update(t.Context()); err != nil || v.written() != max(format.OldestWritten, format.Newest-1) {
 		t.Errorf("it would write version %d, %v", v.written(), err)
 	}
 	lease("b.1")
@@ -91,4 +91,66 @@ func TestVersionsFollowTheMembers(t *testing.T) {
 		_, all := a.versions.commonVersion()
 		return !all
 	})
+}
+
+func setVersion(t *testing.T, db *redis.Client, version int) {
+	t.Helper()
+	check(t, db.HSet(t.Context(), backendKeys.Cfg(), ring.Parameters(version)).Err())
+}
+
+func versionIn(t *testing.T, db *redis.Client) int {
+	version, _ := db.HGet(t.Context(), backendKeys.Cfg(), ring.VersionParameter).Int()
+	return version
+}
+
+func TestNodeWaitsUntilNoOldNodeIsAlive(t *testing.T) {
+	t.Parallel()
+	addr := clustertest.StartRealRedis(t)
+	db := clustertest.Dial(t, addr)
+	setVersion(t, db, format.Oldest)
+	leaseUntil := func(end time.Time) {
+		check(t, db.ZAdd(t.Context(), backendKeys.Leases(), redis.Z{Member: "old.1", Score: float64(end.UnixMilli())}).Err())
+	}
+	leaseUntil(time.Now().Add(time.Hour))
+	waited := false
+	n := startNode(t, addr, func(c *Config) {
+		c.OnWait = func(err error) {
+			if !waited && (!strings.Contains(err.Error(), `old release are running (1, such as "old")`) || versionIn(t, db) != format.Oldest) {
+				t.Errorf("in version %d, it waits because: %v", versionIn(t, db), err)
+			}
+			waited = true
+			leaseUntil(time.Now().Add(-time.Second)) // a killed node leaves its lease behind
+		}
+	})
+	if got := versionIn(t, db); !waited || got != format.OldestWritten {
+		t.Errorf("it has waited: %t; the cluster writes version %d", waited, got)
+	}
+	visit(t, n, "r", "w").drawn("k")
+}
+
+func TestOldNodeGetsNoDowngrade(t *testing.T) {
+	t.Parallel()
+	addr := clustertest.StartRealRedis(t)
+	db := clustertest.Dial(t, addr)
+	i := startNode(t, addr, nil).current.Load()
+	check(t, db.HSet(t.Context(), backendKeys.Downgrade(), "version", format.OldestWritten-1).Err())
+	poll.Until(t, "the request to be deleted", func() bool { return db.Exists(t.Context(), backendKeys.Downgrade()).Val() == 0 })
+	if got := i.versions.written(); got != format.Newest {
+		t.Errorf("the node writes version %d", got)
+	}
+}
+
+func TestNodeRejoinsIfRedisGoesBackToAnOldFormat(t *testing.T) {
+	t.Parallel()
+	addr := clustertest.StartRealRedis(t)
+	db := clustertest.Dial(t, addr)
+	n := startNode(t, addr, nil)
+	first := n.current.Load()
+	visit(t, n, "r", "w").drawn("kept/N")
+	setVersion(t, db, format.OldestWritten-1)
+	poll.Until(t, "the node to rejoin", func() bool { return n.current.Load() != first })
+	if got := versionIn(t, db); got < format.OldestWritten {
+		t.Errorf("the cluster writes version %d", got)
+	}
+	visit(t, n, "r", "v").awaitFrame("kept/N")
 }

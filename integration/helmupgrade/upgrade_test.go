@@ -23,7 +23,7 @@ func TestReplicasAreKept(t *testing.T) {
 		t.Skip("runs in make kube-test")
 	}
 	t.Setenv("KUBECACHEDIR", t.TempDir())
-	chart06, chart07 := releasedChart(t, "371f3b6"), releasedChart(t, "c9e4cf7")
+	released := releasedChart(t, "8336c435")
 	config := startAPIServer(t)
 
 	stories := map[string]func(r *release){
@@ -56,34 +56,21 @@ func TestReplicasAreKept(t *testing.T) {
 			r.upgrade(chartDir, "replicaCount=4")
 			r.upgrade(chartDir, autoscaled)
 		},
-		"from-06": func(r *release) {
-			r.install(chart06, autoscaled)
-			r.scale(3)
-			r.upgrade(chart06, autoscaled+",image.tag=second")
-			r.upgrade(chartDir, autoscaled)
-			r.scale(9)
-			r.rollback(2)
-		},
-		"from-06-fixed": func(r *release) {
-			r.install(chart06, "replicaCount=5")
-			r.want = 5
-			r.upgrade(chartDir, autoscaled)
-		},
-		"from-07-install": func(r *release) {
-			r.install(chart07, autoscaled)
+		"from-release": func(r *release) {
+			r.install(released, autoscaled)
 			r.scale(3)
 			r.upgrade(chartDir, autoscaled)
 			r.scale(9)
 			r.rollback(1)
 		},
-		"from-07-upgrade": func(r *release) {
-			r.install(chart07, autoscaled)
-			r.scale(3)
-			r.upgrade(chart07, autoscaled+",image.tag=second")
+		"to-server-side": func(r *release) {
+			r.install(released, "replicaCount=3")
+			r.want = 3
+			r.upgrade(released, autoscaled+",image.tag=second")
 			r.scale(6)
 			r.keeps("upgrade", r.name, chartDir, "--reuse-values")
 			r.scale(9)
-			r.goBack(2, chart07)
+			r.goBack(2, released)
 
 			// The README's way to revisions without a count.
 			r.upgrade(chartDir, autoscaled, "--server-side=true")
@@ -101,10 +88,6 @@ func TestReplicasAreKept(t *testing.T) {
 	}
 	for name, story := range stories {
 		for _, serverSide := range []bool{true, false} {
-			// Server-side apply does not depend on what an earlier chart has stored, so one such story is enough.
-			if serverSide && strings.HasPrefix(name, "from-") && name != "from-07-upgrade" {
-				continue
-			}
 			name := fmt.Sprint(name, "-server-side-", serverSide)
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

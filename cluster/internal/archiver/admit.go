@@ -31,8 +31,7 @@ import (
 //   - A joining node with the archive waits until the others have stopped ([HasForeignRooms]). It may have been
 //     given the wrong archive, so it must not put them out of service.
 //   - A running node with the archive sets the field cold. Nodes without it see that and leave the cluster
-//     ([Watch]). It serves no client until they have ([Archiver.CheckSafe]), since nodes of earlier releases do
-//     not leave.
+//     ([Watch]). It serves no client until they have ([Archiver.CheckSafe]).
 
 // ID returns the id of the archive that the cluster in a Redis uses. It is empty if there is none, or
 // its rooms were warmed since.

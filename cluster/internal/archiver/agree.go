@@ -13,8 +13,6 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/redisx"
-	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/setting"
@@ -36,7 +34,6 @@ const (
 // permit says whether this node may remove rooms from Redis.
 type permit struct {
 	until            atomic.Pointer[time.Time]
-	cold             atomic.Bool // rooms may be cold
 	warm             atomic.Bool
 	nodesWithArchive atomic.Pointer[[]string] // the incarnations that are known to have the archive
 
@@ -53,9 +50,6 @@ func (p *permit) valid() bool {
 	until := p.until.Load()
 	return until != nil && time.Now().Before(*until)
 }
-
-// Cold reports whether rooms may be cold, so that the format version must stay at [format.Cold] or later.
-func (a *Archiver) Cold() bool { return a != nil && a.permit.cold.Load() }
 
 // Warmed reports whether an operator has stopped rooms from going cold.
 func (a *Archiver) Warmed() bool { return a != nil && a.permit.warm.Load() }
@@ -93,7 +87,7 @@ func (a *Archiver) renew(ctx context.Context) error {
 		}
 	}
 	p.recordNodes(fields, living)
-	all := a.config.Written() >= format.Cold && len(p.without(living, fields)) == 0
+	all := len(p.without(living, fields)) == 0
 	var writes []redisx.Write
 	if fields[fieldNode+a.env.ID] != id {
 		writes = append(writes, redisx.Write{"HSET", key, fieldNode + a.env.ID, id})
@@ -119,11 +113,6 @@ func (a *Archiver) renew(ctx context.Context) error {
 	case warm:
 		p.agreed = false
 	case !cold && lacks: // Redis may have lost it
-		// An earlier release does not know the field, but waits until this set is empty. The archive may
-		// have rooms although none has left this Redis.
-		if err := redisx.ForceWrite(ctx, a.env.Control, redisx.Write{"SADD", a.env.Keys.Version(0, format.Cold), ""}).Err(); err != nil {
-			return err
-		}
 		writes = append(writes, redisx.Write{"HSET", key, fieldCold, 1})
 	case cold && all:
 		p.agreed = true
@@ -136,7 +125,6 @@ func (a *Archiver) renew(ctx context.Context) error {
 		p.mixedErr.Store(nil)
 	}
 	p.warm.Store(warm)
-	p.cold.Store(cold || p.agreed)
 	if p.agreed && cold {
 		p.until.Store(new(began.Add(permitTTL)))
 	}
@@ -172,18 +160,5 @@ func (a *Archiver) AllWarm(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	if err := admitEarlierReleases(ctx, a.env.Control, a.env.Keys); err != nil {
-		return err
-	}
 	return redisx.ForceWrite(ctx, a.env.Control, redisx.Write{"HSET", key, fieldWarm, a.config.Store.ID()}, redisx.Write{"HDEL", key, fieldCold, fieldID}).Err()
-}
-
-// admitEarlierReleases removes the marker that makes nodes of earlier releases wait while rooms may be cold.
-func admitEarlierReleases(ctx context.Context, client redis.Cmdable, k schema.Keys) error {
-	pipe := client.Pipeline()
-	for n := range replog.Partitions {
-		pipe.SRem(ctx, k.Version(n, format.Cold), "")
-	}
-	_, err := pipe.Exec(ctx)
-	return err
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/archiver"
-	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
@@ -34,10 +33,6 @@ func (s *testBackends) admits(storage room.Storage) bool {
 	return err == nil
 }
 
-func (s *testBackends) admitsEarlierReleases() bool {
-	return !s.redis.SIsMember(s.ctx, keys.Version(partition, format.Cold), "").Val()
-}
-
 func TestRoomsGoColdOnlyOnceAllNodesHaveTheArchive(t *testing.T) {
 	virtual(t, func(s *testBackends) {
 		s.lease()
@@ -45,27 +40,19 @@ func TestRoomsGoColdOnlyOnceAllNodesHaveTheArchive(t *testing.T) {
 		n.leaveUnused("r")
 		pass(2 * coldAfter)
 		s.wantInRedis("r", true)
-		if n.Cold() || !s.admits(nil) || !s.admitsEarlierReleases() {
+		if !s.admits(nil) {
 			s.Error("nodes without the archive are shut out while such a node runs")
 		}
 		b, _ := s.env("b")
 		s.check(archiver.Announce(s.ctx, b, archiver.StoreOf(s.storage, slog.Default())))
 		pass(coldAfter)
 		s.wantInRedis("r", false)
-		if !n.Cold() || s.admits(nil) || s.admitsEarlierReleases() {
+		if s.admits(nil) {
 			s.Error("a node without the archive may join")
 		}
 		if !s.admits(s.direct) || s.admits(s.newArchive(new(archivetest.Memory))) {
 			s.Error("the archive's id does not decide who may join")
 		}
-	})
-}
-
-func TestNoRoomGoesColdInAnEarlierFormat(t *testing.T) {
-	virtual(t, func(s *testBackends) {
-		s.start("a", func(c *archiver.Config) { c.Written = func() int { return format.Cold - 1 } }).leaveUnused("r")
-		pass(2 * coldAfter)
-		s.wantInRedis("r", true)
 	})
 }
 
@@ -78,7 +65,7 @@ func TestWarmingAdmitsEveryNode(t *testing.T) {
 		}
 		s.check(errors.Join(n.StopCooling(s.ctx), n.AllWarm(s.ctx)))
 		pass(interval)
-		if !n.Warmed() || n.Cold() || !s.admits(nil) || !s.admitsEarlierReleases() || must(archiver.ID(s.ctx, s.redis, keys)) != "" {
+		if !n.Warmed() || !s.admits(nil) || must(archiver.ID(s.ctx, s.redis, keys)) != "" {
 			s.Errorf("Redis has %v", s.redis.HGetAll(s.ctx, keys.Archive()).Val())
 		}
 	})

@@ -106,7 +106,7 @@ func (p *Partition) cool(ctx context.Context, name string) error {
 	for {
 		// A call with an unknown outcome could still remove the room after the owner has loaded it. Any
 		// later write of the chain rules that out.
-		removed, err := p.run(ctx, schema.ArchiveCoolScript, keys, name, c.stored.ID(), format.Cold).Bool()
+		removed, err := p.run(ctx, schema.ArchiveCoolScript, keys, name, c.stored.ID()).Bool()
 		if removed && c.stored != nil {
 			p.config.Counts.Cooled.Add(1)
 			p.clearGone(ctx, name)

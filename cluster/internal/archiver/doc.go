@@ -58,11 +58,8 @@
 //
 // # Nodes without the archive
 //
-// Such nodes would mistake a cold room for an empty one (agree.go). Rooms go cold only once all nodes have it
-// and write version 2. From then on, a node without it is refused and a request for a downgrade is ignored,
-// until Node.Warm has brought every room back. The archive is no format version of its own, since a later
-// build must still be able to run without one. An earlier release knows nothing of this. It waits for later
-// data to disappear, so an empty name stays in the set of version 2 rooms. All of that is in Redis, so any
+// Such nodes would mistake a cold room for an empty one (agree.go). Rooms go cold only once all nodes have it.
+// From then on, a node without it is refused, until Node.Warm has brought every room back. That state is in Redis, so any
 // node can join an emptied one. admit.go keeps the two kinds from serving together there, and archivemerge.go
 // gives the archive's content to rooms that were created without it.
 //
@@ -99,6 +96,5 @@
 //   - A sweep deletes an upload that is about to be named. Guard: list, swap the head, then delete
 //     (TestSweepBetweenUploadAndSwap in store/archive).
 //   - A late save revives an erased room. Guard: heads are never deleted (TestErasure in store/archive).
-//   - An earlier build mistakes a cold room for an empty one. Guard: Admit, no downgrade, and the empty name
-//     (TestSwitchingTheArchiveOnAndOff, TestEarlierReleaseWaitsAfterRedisWasEmptied).
+//   - A node without the archive mistakes a cold room for an empty one. Guard: Admit (TestSwitchingTheArchiveOnAndOff).
 package archiver

@@ -81,9 +81,6 @@ func Replace(ctx context.Context, client redis.Cmdable, k schema.Keys, s Store) 
 	if err := Void(ctx, client, k); err != nil {
 		return err
 	}
-	if err := admitEarlierReleases(ctx, client, k); err != nil {
-		return err
-	}
 	// All the other fields are about the lost archive too.
 	return redisx.ForceWrite(ctx, client, redisx.Write{"DEL", k.Archive()}, redisx.Write{"HSET", k.Archive(), fieldID, s.ID()}).Err()
 }

@@ -26,7 +26,7 @@ func appendJSON(b []byte, text json.RawMessage) []byte {
 }
 
 // encodeSession leaves out the session's id, which is the field's name.
-func encodeSession(x *engine.SessionState, edge string, version int) []byte {
+func encodeSession(x *engine.SessionState, edge string) []byte {
 	b := appendText(nil, x.Client)
 	b = appendText(b, x.Grant.Permission)
 	b = appendJSON(b, x.Grant.Metadata)
@@ -45,10 +45,8 @@ func encodeSession(x *engine.SessionState, edge string, version int) []byte {
 	if x.Stale {
 		b = append(b, isStale)
 	}
-	if version > 1 {
-		if later, _ := json.Marshal(&x.Later); len(later) > len("{}") { // strings and numbers cannot fail
-			b = appendText(append(b, laterFollows), later)
-		}
+	if later, _ := json.Marshal(&x.Later); len(later) > len("{}") { // strings and numbers cannot fail
+		b = appendText(append(b, laterFollows), later)
 	}
 	b = appendJSON(b, x.Presence)
 	return appendText(b, edge)
@@ -107,15 +105,7 @@ func decodeOrder(text []byte) (ids []string, ok bool) {
 	return ids, !r.bad
 }
 
-// encodePage returns a page as a format version stores it.
-func encodePage(p room.Page, version int) []byte {
-	if version < format.Packed {
-		return p.AppendJSON(nil)
-	}
-	return document.EncodePage(p)
-}
-
-// pageParser reverses encodePage; see [room.PageParser].
+// pageParser reads pages, which old checkpoints have as JSON; see [room.PageParser].
 type pageParser interface {
 	Parse(page []byte) error
 	Snapshot(timestamp int64, forgotten ...room.Forgotten) (s *room.Snapshot, samePages bool)

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
@@ -38,7 +37,7 @@ var codedSessions = []engine.SessionState{
 
 func TestSessionCodec(t *testing.T) {
 	for _, x := range codedSessions {
-		text := encodeSession(&x, "edge.1", format.Newest)
+		text := encodeSession(&x, "edge.1")
 		got, edge, ok := decodeSession(x.ID, text)
 		if !ok || edge != "edge.1" || !reflect.DeepEqual(got, x) {
 			t.Errorf("got %+v at %q, %v\nwant %+v", got, edge, ok, x)
@@ -53,14 +52,14 @@ func TestSessionCodec(t *testing.T) {
 		}
 	}
 	bad := engine.SessionState{Presence: json.RawMessage(`{"a":`)}
-	if _, _, ok := decodeSession("", encodeSession(&bad, "", format.Newest)); ok {
+	if _, _, ok := decodeSession("", encodeSession(&bad, "")); ok {
 		t.Error("accepted presence that is not JSON")
 	}
 }
 
 func FuzzDecodeSession(f *testing.F) {
 	for _, x := range codedSessions {
-		f.Add(encodeSession(&x, "edge.1", format.Newest))
+		f.Add(encodeSession(&x, "edge.1"))
 	}
 	f.Add([]byte("\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"))
 	f.Fuzz(func(t *testing.T, text []byte) {
@@ -69,7 +68,7 @@ func FuzzDecodeSession(f *testing.F) {
 		if !ok {
 			return
 		}
-		again, edge2, ok := decodeSession("s", encodeSession(&x, edge, format.Newest))
+		again, edge2, ok := decodeSession("s", encodeSession(&x, edge))
 		if !ok || edge2 != edge || !reflect.DeepEqual(again, x) {
 			t.Errorf("got %+v at %q, %v\nwant %+v at %q", again, edge2, ok, x, edge)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
@@ -216,7 +217,7 @@ func (s *Stored) encodeSessions(c *Checkpoint, last *Stored) ([]any, error) {
 		if _, twice := s.sessions[x.ID]; twice {
 			return nil, fmt.Errorf("the checkpoint has session %q twice", x.ID)
 		}
-		text := encodeSession(x, c.EdgeOf[x.ID], s.format)
+		text := encodeSession(x, c.EdgeOf[x.ID])
 		s.sessions[x.ID] = hashOf(text)
 		if had, ok := last.sessions[x.ID]; !ok || had != s.sessions[x.ID] {
 			list = append(list, x.ID, text)
@@ -243,7 +244,7 @@ type saveAttempt struct {
 
 // page queues a page and returns its number of parts. It may write queued parts ahead.
 func (w *saveAttempt) page(ctx context.Context, page int, p room.Page) (parts int, err error) {
-	for text := range slices.Chunk(encodePage(p, w.format), partBytes) {
+	for text := range slices.Chunk(document.EncodePage(p), partBytes) {
 		if len(w.parts) > 0 && w.size+len(text) > writeBytes {
 			if err := w.writeAhead(ctx); err != nil {
 				return 0, err

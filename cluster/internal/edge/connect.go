@@ -71,7 +71,7 @@ func (e *Edge) admit(roomID string, o room.ConnectOptions) (*subscriber, error) 
 		e.startFanoutLocked(p)
 	}
 	s.cursors = &r.cursors
-	r.byID[s.Session], s.rolePending = s, !e.formatHasRoles()
+	r.byID[s.Session] = s
 	e.countSession(s, 1)
 	e.send(p, s, it)
 	return s, nil

@@ -200,7 +200,7 @@ func (e *Edge) deliverTo(s *subscriber, o *replog.Output) {
 	case o.Close != nil:
 		e.closeSubscriberLocked(s, *o.Close)
 	case o.Grant != nil:
-		s.regrantedLocked(*o.Grant)
+		s.grant = *o.Grant
 	case o.Late:
 		_, kind := replog.SessionOf(o.To)
 		s.deliverDiff(kind, o.Frame)

@@ -35,10 +35,9 @@ type subscriber struct {
 	oldest  atomic.Int64 // when the first of unacked was received; 0 if there is none
 
 	// guarded by partition.mu
-	joined      bool       // the session now receives the room's outputs
-	rolePending bool       // the owner may not know the role; see role.go
-	grant       room.Grant // without Claims
-	awaited     uint8      // one bit for each kind of diff that has a place in the backlog
+	joined  bool       // the session now receives the room's outputs
+	grant   room.Grant // without Claims
+	awaited uint8      // one bit for each kind of diff that has a place in the backlog
 	// diffsDone is closed when no diff is awaited any more. It is nil unless the reader waits for that.
 	diffsDone chan struct{}
 
@@ -285,7 +284,6 @@ func (s *subscriber) submit(it replog.Item) {
 	if it.Kind == replog.ItemMessage && s.acked {
 		s.setUnackedLocked(append(s.unacked, arrival{s.receivedAt, s.presenceOnly}))
 	}
-	s.addRoleLocked(&it)
 	s.edge.queue(s.partition, it)
 }
 

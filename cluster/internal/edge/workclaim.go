@@ -31,7 +31,7 @@ func (e *Edge) ClaimWork(ctx context.Context, roomID string, held, more int) (en
 			return nil, err
 		}
 		var a replog.WorkAnswer
-		_ = json.Unmarshal(r.Answer, &a) // an earlier release answers with nothing
+		_ = json.Unmarshal(r.Answer, &a) // an empty answer grants the claim
 		switch {
 		case a.Limit != 0:
 			return nil, &budget.TooLargeError{Need: a.Need, Limit: a.Limit}

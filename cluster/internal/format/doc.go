@@ -1,10 +1,9 @@
 // Package format defines the single version of all data that a cluster's nodes share: log entries,
 // outputs from owners to edges, checkpoints, the parameters in Redis, and gossip metadata.
 //
-// A build reads versions [Oldest] through [Newest]. The nodes agree on which version to write,
-// because all of them must be able to read it; see cluster/version.go. A change to any of these
-// formats, or to the ring, creates a new version of all of them. The code that reads the previous
-// version stays.
+// A build reads what is stored in versions [Oldest] through [Newest], and writes [OldestWritten] through [Newest]. The nodes
+// agree on which version to write, because all of them must be able to read it; see cluster/version.go. A change to any of
+// these formats, or to the ring, creates a new version of all of them. The code that reads log entries and checkpoints stays.
 //
 // A change to what the engine makes of a log entry needs a new version too, because every owner must
 // get the same room from the same log. Version 2 has the encodings of version 1, with these changes:
@@ -13,7 +12,7 @@
 //     have a [room.Guard].
 //   - The grant of a join or a regrant is followed by its subject.
 //   - A session in a checkpoint may have a [engine.LaterState].
-//   - Rooms may have left Redis for the archive; see [Cold].
+//   - Rooms may have left Redis for the archive.
 //
 // In version 3, batches are applied in the engine's third edition, and may end with their edge's rules.
 // Every grant in a batch or a bundle has a role, and an item may be preceded by the offer of one.
@@ -27,9 +26,10 @@
 // # Changing the version
 //
 // The nodes store the version that they write in the Redis key "cfg". Each node checks it every second, and
-// writes no version later than every gossip member can read. [Oldest] may rise to the second newest version
-// for everything except checkpoints, some of which are as old as the cluster.
+// writes no version later than every gossip member can read.
 //
+//   - A node that finds a version before [OldestWritten] waits until every lease has ended, and then raises the version
+//     in one step. Old log entries are replayed, and old checkpoints stay until their rooms are saved again.
 //   - The version rises automatically once, for five seconds, every member supports a later one and every
 //     node with a lease is a member.
 //   - An older build that wants to join after that requests a downgrade, through a key that expires in ten
@@ -39,6 +39,7 @@
 //     when none is left. A rollback thus works like an upgrade: replace the nodes one by one.
 //   - If the version rises just as an older node joins, that node requests a downgrade in the same way. Its
 //     partitions may stop in the meantime.
+//   - A request for a version before [OldestWritten] is deleted, so its sender never joins.
 //
 // The ring is versioned too. Nodes compute it with the parameters of the version they write, so everything
 // about it can change except the number of partitions. No partition is handed over under a new ring until all

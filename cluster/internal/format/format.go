@@ -13,14 +13,12 @@ import (
 // Oldest can rise only after the old checkpoints have been rewritten.
 const Oldest = 1
 
-// Cold is the first version in which a room without a checkpoint may be in the archive.
-const Cold = 2
+// OldestWritten is the oldest version that this build writes: that of the previous release. It shares a cluster only with
+// nodes that read it.
+const OldestWritten = 6
 
 // Rules is the first version whose batches carry rules and roles.
 const Rules = 3
-
-// Subjects is the first version whose bundles carry subjects.
-const Subjects = 4
 
 // Packed is the first version whose checkpoints have binary pages, and whose ring shares the partitions more evenly.
 const Packed = 6

@@ -174,8 +174,8 @@ func (p *partition) convertRoom(ctx context.Context, id string) error {
 	if refused > 0 {
 		p.Log.Warn("the old log has sessions that exceeded this node's limits; they end there, as they did if the old nodes had the same limits", "room", id, "count", refused)
 	}
-	// The new log starts empty, and the oldest format needs no rewriting for a rollback.
-	next := &checkpoint.Checkpoint{Applied: replog.ID{}.String(), Snapshot: document, Format: format.Oldest}
+	// The new log starts empty, and the previous release's format needs no rewriting for a rollback.
+	next := &checkpoint.Checkpoint{Applied: replog.ID{}.String(), Snapshot: document, Format: format.OldestWritten}
 	if _, err := p.store.Save(ctx, p.fence, id, next, nil); err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ type admission struct {
 	log         *replog.Backlog
 	// erasing reports whether the log must be trimmed soon, as when it has the content of an erased room.
 	erasing func() bool
-	// rewriting reports whether a node of an earlier release waits for the rooms to be rewritten.
+	// rewriting reports whether a node of the previous release waits for the rooms to be rewritten.
 	rewriting func() bool
 
 	// admitted has the memory of the rooms that the current entry's queries have admitted, until their loads start.

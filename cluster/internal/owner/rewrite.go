@@ -25,7 +25,6 @@ func (s *saver) rewrite(fetch func(rooms []string)) {
 			s.env.Outages.Failed("cannot list the rooms to rewrite", err)
 			return
 		}
-		names = slices.DeleteFunc(names, func(name string) bool { return name == "" }) // see [schema.Keys.Version]
 		names = slices.DeleteFunc(names, s.blocksRewrite)
 		for _, name := range names {
 			s.rewriting = true

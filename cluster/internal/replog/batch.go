@@ -57,25 +57,22 @@ func EncodeBatch(x *Batch, version int) []byte {
 	b = binary.AppendUvarint(b, uint64(x.limits.TombstoneTTL))
 	b = binary.AppendUvarint(b, uint64(len(x.Items)))
 	for i := range x.Items {
-		b = appendItem(b, &x.Items[i], version)
+		b = appendItem(b, &x.Items[i])
 	}
 	withoutEdits := !slices.ContainsFunc(x.Items, mayEdit)
-	if text := x.Rules.Text(withoutEdits); text != nil && version >= format.Rules {
+	if text := x.Rules.Text(withoutEdits); text != nil {
 		b = AppendText(b, text)
 	}
 	return b
 }
 
-func appendItem(b []byte, it *Item, version int) []byte {
+func appendItem(b []byte, it *Item) []byte {
 	kind := it.Kind
 	switch {
 	case it.Large != 0 && kind == ItemRequest:
 		kind = itemLargeRequest
 	case it.Large != 0:
 		kind = itemLarge
-	}
-	if it.PendingRole != "" && version >= format.Rules {
-		b = AppendText(append(b, byte(itemPendingRole)), it.PendingRole)
 	}
 	b = append(b, byte(kind))
 	b = AppendText(b, it.Room)
@@ -92,9 +89,9 @@ func appendItem(b []byte, it *Item, version int) []byte {
 		b = binary.AppendUvarint(b, it.QueryID)
 	case ItemJoin:
 		b = AppendText(b, it.Client)
-		b = appendGrantWithSubject(b, it.Grant, version)
+		b = appendGrant(b, it.Grant)
 	case ItemRegrant:
-		b = appendGrantWithSubject(b, it.Grant, version)
+		b = appendGrant(b, it.Grant)
 		b = binary.AppendUvarint(b, it.QueryID)
 	case ItemMessage:
 		b = AppendText(b, it.Text)
@@ -142,7 +139,7 @@ func ParseBatch(data []byte) (x Batch, err error) {
 	return x, r.Err
 }
 
-// item reads what appendItem has written.
+// item reads what appendItem has written, or an item of an old log.
 func (r *Reader) item(it *Item, version int) {
 	it.Kind = ItemKind(r.Byte())
 	if it.Kind == itemPendingRole && version >= format.Rules {
@@ -154,9 +151,9 @@ func (r *Reader) item(it *Item, version int) {
 	switch it.Kind {
 	case ItemJoin:
 		it.Client = string(r.Text())
-		it.Grant = r.grantWithSubject(version)
+		it.Grant = r.grant(version)
 	case ItemRegrant:
-		it.Grant = r.grantWithSubject(version)
+		it.Grant = r.grant(version)
 		it.QueryID = r.Uint()
 		newToken := it.QueryID == 0 && it.Grant.Permission != ""
 		if !newToken && version < format.Rules {

@@ -14,7 +14,7 @@ import (
 func TestBatchRoundTrip(t *testing.T) {
 	want := Batch{Edge: "node.1", Number: 300, limits: engine.InEdition(room.Limits{MaxDocumentBytes: 1 << 40, MaxPresenceBytes: 1 << 20, MaxSessions: 1, TombstoneTTL: time.Hour}, format.Newest), Items: []Item{
 		{Kind: ItemJoin, Room: "r", Session: "s", Client: "c", Grant: room.Grant{Permission: room.ReadWrite, Role: "teacher", Metadata: json.RawMessage(`{"a":1}`)}},
-		{Kind: ItemMessage, Room: "日本", Session: "s", Text: []byte(`{"type":"patch"}`), PendingRole: "student"},
+		{Kind: ItemMessage, Room: "日本", Session: "s", Text: []byte(`{"type":"patch"}`)},
 		{Kind: ItemRegrant, Room: "r", Session: "s", Grant: room.Grant{Permission: room.ReadOnly, Role: engine.SameRole}},
 		{Kind: ItemLeave, Room: "r", Session: "s"},
 		{Kind: ItemEdgeGone, Session: "node.0"},
@@ -64,19 +64,32 @@ func TestIDs(t *testing.T) {
 	}
 }
 
-func TestEarlierVersionsHaveNoRoles(t *testing.T) {
-	batch := func(role string) *Batch {
-		g := room.Grant{Permission: room.ReadWrite, Role: role}
-		return &Batch{Items: []Item{{Kind: ItemJoin, Grant: g}, {Kind: ItemRegrant, Grant: g, PendingRole: role}, {Kind: ItemRegrant, Grant: g, QueryID: 1}}}
+func TestOldBatchesAreRead(t *testing.T) {
+	const (
+		start   = "\x01e\x01\x00\x00\x00\x00\x02" // the edge, its number, four limits, and two items
+		session = "\x01r\x01s"
+	)
+	regrant := string(byte(ItemRegrant)) + session + "\x09readwrite"
+	writer := func(role, subject string) room.Grant {
+		return room.Grant{Permission: room.ReadWrite, Role: role, Subject: subject}
 	}
-	for version := format.Oldest; version < format.Rules; version++ {
-		data := EncodeBatch(batch("teacher"), version)
-		if string(data) != string(EncodeBatch(batch(""), version)) {
-			t.Errorf("version %d has a role: %q", version, data)
+	// Without roles, a new token ends the role of the last one, but a change by the API does not.
+	for data, want := range map[string][2]Item{
+		"\x01" + start + regrant + "\x00\x00" + regrant + "\x00\x01": {
+			{Grant: writer("", "")}, {Grant: writer(engine.SameRole, ""), QueryID: 1},
+		},
+		"\x02" + start + regrant + "\x00\x03ada\x00" + regrant + "\x00\x00\x01": {
+			{Grant: writer("", "ada")}, {Grant: writer(engine.SameRole, ""), QueryID: 1},
+		},
+		"\x03" + start + regrant + "\x01a\x00\x03ada\x00" + string(byte(itemPendingRole)) + "\x01b" + regrant + "\x00\x00\x00\x01": {
+			{Grant: writer("a", "ada")}, {Grant: writer("", ""), QueryID: 1, PendingRole: "b"},
+		},
+	} {
+		for i := range want {
+			want[i].Kind, want[i].Room, want[i].Session = ItemRegrant, "r", "s"
 		}
-		// A new token ends the role of the last one, but a change by the API does not.
-		if b, err := ParseBatch(data); err != nil || b.Items[1].Grant.Role != "" || b.Items[2].Grant.Role != engine.SameRole {
-			t.Errorf("version %d: %+v, %v", version, b, err)
+		if b, err := ParseBatch([]byte(data)); err != nil || !reflect.DeepEqual(b.Items, want[:]) {
+			t.Errorf("version %d: %+v, %v", data[0], b.Items, err)
 		}
 	}
 }

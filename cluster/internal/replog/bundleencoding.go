@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
@@ -24,7 +23,7 @@ const (
 	outDiffPending
 	outLate
 	outSkipped
-	outEdit // has no payload, so builds that do not know it can read the rest
+	outEdit
 )
 
 // EncodeBundle encodes a bundle in the given format version. Diffs must already have been converted
@@ -44,12 +43,12 @@ func EncodeBundle(x *Bundle, version int) []byte {
 	b = binary.AppendUvarint(b, x.Expected)
 	b = binary.AppendUvarint(b, uint64(len(x.Outputs)))
 	for i := range x.Outputs {
-		b = appendOutput(b, &x.Outputs[i], version)
+		b = appendOutput(b, &x.Outputs[i])
 	}
 	return b
 }
 
-func appendOutput(b []byte, o *Output, version int) []byte {
+func appendOutput(b []byte, o *Output) []byte {
 	b = binary.AppendUvarint(b, o.flags())
 	b = appendID(b, o.ID)
 	b = AppendText(b, o.Room)
@@ -67,10 +66,10 @@ func appendOutput(b []byte, o *Output, version int) []byte {
 		b = appendClose(b, *o.Close)
 	}
 	if o.Grant != nil {
-		b = appendOutputGrant(b, *o.Grant, version)
+		b = appendGrant(b, *o.Grant)
 	}
 	if o.Reply != nil {
-		b = appendReply(b, o.Reply, version)
+		b = appendReply(b, o.Reply)
 	}
 	if o.skipped {
 		b = binary.AppendUvarint(b, uint64(o.skippedFrom))
@@ -100,7 +99,7 @@ func (o *Output) flags() (bits uint64) {
 	return bits
 }
 
-func appendReply(b []byte, r *Reply, version int) []byte {
+func appendReply(b []byte, r *Reply) []byte {
 	b = binary.AppendUvarint(b, r.QueryID)
 	found := byte(0)
 	if r.Found {
@@ -111,7 +110,7 @@ func appendReply(b []byte, r *Reply, version int) []byte {
 	for _, s := range r.Sessions {
 		b = AppendText(b, s.ID)
 		b = AppendText(b, s.Client)
-		b = appendOutputGrant(b, room.Grant{Subject: s.Subject, Permission: s.Permission, Role: s.Role, Metadata: s.Metadata}, version)
+		b = appendGrant(b, room.Grant{Subject: s.Subject, Permission: s.Permission, Role: s.Role, Metadata: s.Metadata})
 	}
 	return AppendText(b, r.Answer)
 }
@@ -185,11 +184,7 @@ func (r *Reader) output(version int) (o Output) {
 		o.Close = &c
 	}
 	if has&outGrant != 0 {
-		g := r.outputGrant(version)
-		if version < format.Rules {
-			g.Role = engine.SameRole
-		}
-		o.Grant = &g
+		o.Grant = new(r.grant(version))
 	}
 	o.Joined = has&outJoined != 0
 	o.DiffPending = has&outDiffPending != 0
@@ -210,7 +205,7 @@ func (r *Reader) reply(version int) *Reply {
 	n := r.Uint()
 	for i := uint64(0); i < n && r.Err == nil; i++ {
 		s := room.SessionInfo{ID: string(r.Text()), Client: string(r.Text())}
-		g := r.outputGrant(version)
+		g := r.grant(version)
 		s.Subject = g.Subject
 		s.Permission = g.Permission
 		s.Role = g.Role

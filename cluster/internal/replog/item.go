@@ -49,8 +49,8 @@ type Item struct {
 	Client string
 	// Grant is what the session may do. It has neither Expires, which the edge enforces, nor Claims.
 	Grant room.Grant
-	// PendingRole is a role that the session gets before the item is applied, unless it has one. It makes up
-	// for a grant that was logged in a version without roles.
+	// PendingRole is a role that the session gets before the item is applied, unless it has one. Only old logs have
+	// it, where it makes up for a grant that was logged in a version without roles.
 	PendingRole string
 	Text        []byte
 	Close       wire.Close

@@ -53,8 +53,7 @@ func ThawArchived(archived Archived, before PartitionCheckpoint, now int64) Firs
 	if mayLackChanges {
 		c.Snapshot = c.Snapshot.Resume(max(now, before.Lost.clock())) // adds a gap up to that time
 	}
-	// The room's next owner may be of an earlier release. That accepts whatever a client sends for a recent gap, regardless
-	// of its role, unless Distrusted has marked the gap.
+	// A node of release 0.9 marks the gap, and must get the same record.
 	if mayLackChanges || archived.Stale {
 		c.Snapshot = resync.Distrusted(c.Snapshot, now)
 	}

@@ -1,7 +1,6 @@
 package replog
 
-// withdrawalMark is what a [Withdrawal] has in place of a session. An owner of release 0.5 takes the item for an invalid
-// [MemoryQuery], and sends the same empty reply, so the item is safe in every format version.
+// withdrawalMark is what a [Withdrawal] has in place of a session.
 const withdrawalMark = "withdrawn"
 
 // Withdrawal tells the owner that nobody waits for the document of a query any more, so that it can end a search.

@@ -49,7 +49,7 @@ func (k Keys) Rooms(n int) string { return k.Partition(n, "rooms") }
 func (k Keys) Live(n int) string { return k.Partition(n, "live") }
 
 // Version is the set of rooms whose checkpoints are in a format version. The oldest version has no
-// such set. The empty name in it stands for the rooms that have gone cold.
+// such set. Old releases have left an empty name in that of version 2.
 func (k Keys) Version(n, version int) string { return k.Partition(n, "v"+strconv.Itoa(version)) }
 
 // Room is one of the three hashes of a room's checkpoint, or its tail. See [roomkey] for kind and escaped.

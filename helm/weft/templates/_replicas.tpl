@@ -12,7 +12,7 @@ Kubernetes resets the field to 1 when Helm stops setting it. Where that would ha
 {{- $owner := include "weft.replicasOwner" . }}
 {{- if eq $owner "helm" }}
 {{- int .spec.replicas }}
-{{- else if and (eq $owner "unknown") (not (include "weft.lastManifestOmitsReplicas" (list $ .))) }}
+{{- else if and (eq $owner "unknown") (not (hasKey (.metadata.annotations | default dict) (include "weft.replicasOmittedKey" $))) }}
 {{- int .spec.replicas }}
 {{- end }}
 {{- end }}
@@ -44,25 +44,3 @@ client. Helm's manager has other names in other tools, such as Flux, so it is re
 
 {{/* The annotation of a Deployment whose manifest has no count. A template cannot read Helm's stored manifests. */}}
 {{- define "weft.replicasOmittedKey" -}}weft/replicas-omitted{{- end }}
-
-{{/*
-Whether the release's last manifest is known to have no count. Takes a list of root and the live Deployment.
-Charts before 0.8 wrote no annotation. With their own autoscaler, 0.7 omitted the count only at the install, and
-earlier charts always.
-*/}}
-{{- define "weft.lastManifestOmitsReplicas" -}}
-{{- $root := first . }}
-{{- $live := (last .).metadata }}
-{{- $chart := dig "labels" "helm.sh/chart" "" $live }}
-{{- if hasKey ($live.annotations | default dict) (include "weft.replicasOmittedKey" $root) }}
-{{- true }}
-{{- else if $root.Values.autoscaling.enabled }}
-{{- $autoscaler := lookup "autoscaling/v2" "HorizontalPodAutoscaler" $live.namespace $live.name }}
-{{- $hadAutoscaler := eq $chart (dig "metadata" "labels" "helm.sh/chart" "none" $autoscaler) }}
-{{- $isInstallOf07 := and (hasSuffix "-0.7.0" $chart) (eq (int $root.Release.Revision) 2) }}
-{{- $isBefore07 := regexMatch "-0\\.[1-6]\\.[0-9]+$" $chart }}
-{{- if and $hadAutoscaler (or $isInstallOf07 $isBefore07) }}
-{{- true }}
-{{- end }}
-{{- end }}
-{{- end }}

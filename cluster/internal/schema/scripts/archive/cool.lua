@@ -1,7 +1,7 @@
 -- Removes a room that the archive holds. Fenced.
 -- KEYS: own, meta, log, base, due, rooms, live, the room's checkpoint, document, sessions and tail,
 -- and the room set of each format version but the oldest.
--- ARGV: fence arguments, room, the id of the archived checkpoint, the first version with cold rooms.
+-- ARGV: fence arguments, room, the id of the archived checkpoint.
 -- Returns 1 if it did.
 local checkpoint = redis.call('HMGET', KEYS[8], 'id', 'applied')
 if (checkpoint[1] or '') ~= ARGV[7] or redis.call('SISMEMBER', KEYS[7], ARGV[6]) == 1 then
@@ -23,6 +23,4 @@ redis.call('ZREM', KEYS[6], ARGV[6])
 for i = 12, #KEYS do
   redis.call('SREM', KEYS[i], ARGV[6])
 end
--- An earlier release joins only once this set is empty; see later.lua.
-redis.call('SADD', KEYS[10 + tonumber(ARGV[8])], '')
 return 1
