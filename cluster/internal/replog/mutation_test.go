@@ -53,13 +53,13 @@ var mutations = []mutation{
 	{"claim after an outage", "liveness/claim.go", "!j.inGracePeriod(now)", "true"},
 	{"claim of a stray partition", "liveness/claim.go", "!wanted && !stray", "!wanted"},
 
-	{"claim compares epochs", "schema/scripts/claim.lua", "epoch ~= tonumber(ARGV[1])", "false"},
-	{"restore that Redis has lost", "schema/scripts/claim.lua", "redis.call('HGET', KEYS[2], 'unchecked')", "false"},
-	{"renewal in a full Redis", "schema/scripts/renew.lua", "redis.call('ZREM', KEYS[1], '')", ""},
+	{"claim compares epochs", "schema/scripts/claim.lua", "epoch ~= epoch_seen", "false"},
+	{"restore that Redis has lost", "schema/scripts/claim.lua", "redis.call('HGET', meta, 'unchecked')", "false"},
+	{"renewal in a full Redis", "schema/scripts/renew.lua", "redis.call('ZREM', leases, '')", ""},
 	{"fence compares epochs", fenceLua, "held > mine", "false"},
-	{"chain of writes", fenceLua, "link < tonumber(ARGV[3])", "false"},
+	{"chain of writes", fenceLua, "link < tonumber(needed_link)", "false"},
 	{"chain of entries", fenceLua, "or not has then", "then"},
-	{"writes in a full Redis", fenceLua, "redis.call('HDEL', KEYS[1], '')", ""},
+	{"writes in a full Redis", fenceLua, "redis.call('HDEL', own, '')", ""},
 }
 
 // mutationEnv names the mutation that is active in a child process.

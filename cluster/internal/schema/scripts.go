@@ -10,7 +10,7 @@ import (
 //go:embed scripts
 var scriptFiles embed.FS
 
-// The scripts. Each file documents its script's purpose, keys and arguments.
+// The scripts. Each file says what its script does, and then names its keys and arguments.
 var (
 	AppendScript    = plainScript("append")
 	ClaimScript     = plainScript("claim")

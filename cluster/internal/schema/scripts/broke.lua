@@ -1,10 +1,12 @@
 -- Records an item's failed tries, the number of owner deaths, or the entry on which an owner may be
--- about to die. A count of 0 clears the record. Fenced.
--- KEYS: own, meta, log, base.
--- ARGV: fence arguments, the field (an item's place, "deaths" or "suspect"), the count or entry id.
-if ARGV[7] == '0' then
-  redis.call('HDEL', KEYS[4], ARGV[6])
+-- about to die. Fenced.
+local base = KEYS[4] -- of the fence's keys
+local field = ARGV[6] -- an item's place, "deaths" or "suspect"
+local value = ARGV[7] -- a count or an entry's id; 0 clears the record
+
+if value == '0' then
+  redis.call('HDEL', base, field)
 else
-  redis.call('HSET', KEYS[4], ARGV[6], ARGV[7])
+  redis.call('HSET', base, field, value)
 end
 return 1

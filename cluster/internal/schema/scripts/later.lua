@@ -1,18 +1,21 @@
 -- Returns 1 if any of a partition's data is in a version later than the given one, otherwise 0.
--- KEYS: base, log, the sets of rooms whose checkpoints are in later versions. ARGV: version.
 -- Checking the start of the log is enough, since it is trimmed until no later version remains.
+local base, log = KEYS[1], KEYS[2]
+local version = tonumber(ARGV[1])
+local later_sets = { unpack(KEYS, 3) } -- of the rooms whose checkpoints are in later versions
+
 local function later(text)
-  return text and #text > 0 and string.byte(text) > tonumber(ARGV[1])
+  return text and #text > 0 and string.byte(text) > version
 end
-for i = 3, #KEYS do
-  if redis.call('EXISTS', KEYS[i]) == 1 then
+for _, set in ipairs(later_sets) do
+  if redis.call('EXISTS', set) == 1 then
     return 1
   end
 end
-if later(redis.call('HGET', KEYS[1], 'edges')) then
+if later(redis.call('HGET', base, 'edges')) then
   return 1
 end
-for _, entry in ipairs(redis.call('XRANGE', KEYS[2], '-', '+', 'COUNT', 100)) do
+for _, entry in ipairs(redis.call('XRANGE', log, '-', '+', 'COUNT', 100)) do
   if later(entry[2][4]) then
     return 1
   end

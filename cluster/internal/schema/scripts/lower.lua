@@ -1,13 +1,15 @@
 -- Asks the nodes to write shared data in an earlier version for a while.
--- KEYS: lower. ARGV: version, duration in ms.
 -- Returns the age of the request in ms.
-redis.call('PEXPIRE', KEYS[1], ARGV[2]) -- first, so a full Redis accepts the rest
+local request = KEYS[1]
+local version, ttl_ms = ARGV[1], ARGV[2]
+
+redis.call('PEXPIRE', request, ttl_ms) -- first, so a full Redis accepts the rest
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local had = redis.call('HMGET', KEYS[1], 'version', 'since')
-if had[1] and tonumber(had[1]) <= tonumber(ARGV[1]) then
+local had = redis.call('HMGET', request, 'version', 'since')
+if had[1] and tonumber(had[1]) <= tonumber(version) then
   return now - had[2]
 end
-redis.call('HSET', KEYS[1], 'version', ARGV[1], 'since', string.format('%.0f', now))
-redis.call('PEXPIRE', KEYS[1], ARGV[2])
+redis.call('HSET', request, 'version', version, 'since', string.format('%.0f', now))
+redis.call('PEXPIRE', request, ttl_ms)
 return 0

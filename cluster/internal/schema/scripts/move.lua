@@ -1,13 +1,16 @@
 -- Switches the version in which all nodes write shared data.
--- KEYS: cfg. ARGV: the current version, then the names and values for the new one.
 -- Returns 0 if the version has already changed.
-if redis.call('HGET', KEYS[1], 'version') ~= ARGV[1] then
+local cfg = KEYS[1]
+local current_version = ARGV[1]
+local settings = { unpack(ARGV, 2) } -- of the new version: alternating names and values
+
+if redis.call('HGET', cfg, 'version') ~= current_version then
   return 0
 end
-local id = redis.call('HGET', KEYS[1], 'cluster') -- independent of the version
-redis.call('DEL', KEYS[1])
-redis.call('HSET', KEYS[1], unpack(ARGV, 2))
+local id = redis.call('HGET', cfg, 'cluster') -- independent of the version
+redis.call('DEL', cfg)
+redis.call('HSET', cfg, unpack(settings))
 if id then
-  redis.call('HSET', KEYS[1], 'cluster', id)
+  redis.call('HSET', cfg, 'cluster', id)
 end
 return 1

@@ -1,10 +1,13 @@
 -- Stores one part of a large message beside its partition's log.
--- KEYS: the message.
--- ARGV: the number of preceding parts, the part, the TTL in ms unless a log entry refers to it.
 -- Returns the number of parts now stored.
-local has = redis.call('LLEN', KEYS[1])
-if has == tonumber(ARGV[1]) then
-  has = redis.call('RPUSH', KEYS[1], ARGV[2])
+local message = KEYS[1]
+local preceding = tonumber(ARGV[1]) -- the number of parts before this one
+local part = ARGV[2]
+local ttl_ms = ARGV[3] -- unless a log entry refers to the message
+
+local has = redis.call('LLEN', message)
+if has == preceding then
+  has = redis.call('RPUSH', message, part)
 end
-redis.call('PEXPIRE', KEYS[1], ARGV[3])
+redis.call('PEXPIRE', message, ttl_ms)
 return has

@@ -1,7 +1,7 @@
 -- Runs every command that a node uses on an unused key, to detect missing permissions at startup.
--- KEYS: a key that exists neither before nor after the call.
 -- Returns the first error.
-local key = KEYS[1]
+local key = KEYS[1] -- it exists neither before nor after the call
+
 for _, command in ipairs({
   { 'DEL', key }, { 'UNLINK', key }, { 'EXISTS', key }, { 'TIME' }, { 'PEXPIRE', key, '1000' }, { 'PERSIST', key },
   { 'SET', key, 'v' }, { 'GET', key }, { 'RPUSH', key, 'v' }, { 'LINDEX', key, '0' }, { 'LLEN', key },

@@ -1,6 +1,8 @@
 -- Releases a partition. Fenced.
--- KEYS: own, meta, log, base.
--- ARGV: fence arguments, the position up to which all outputs are sent, successor, the recently
--- used rooms.
-redis.call('HSET', KEYS[1], 'released', '1', 'cut', ARGV[6], 'next', ARGV[7], 'recent', ARGV[8])
+local own = KEYS[1] -- of the fence's keys
+local sent_upto = ARGV[6] -- the position up to which all outputs are sent
+local successor = ARGV[7]
+local recent_rooms = ARGV[8] -- those that were recently used
+
+redis.call('HSET', own, 'released', '1', 'cut', sent_upto, 'next', successor, 'recent', recent_rooms)
 return 1

@@ -1,6 +1,8 @@
 -- Renews a node's lease when Redis is full. A full Redis refuses commands that may need memory, but
 -- not in a script that has already written. So this script first removes a nonexistent member.
--- KEYS: leases. ARGV: incarnation, lease expiry.
-redis.call('ZREM', KEYS[1], '')
-redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])
+local leases = KEYS[1]
+local incarnation, expiry = ARGV[1], ARGV[2]
+
+redis.call('ZREM', leases, '')
+redis.call('ZADD', leases, expiry, incarnation)
 return 1

@@ -1,17 +1,19 @@
 -- Resumes the chain after Redis has lost writes. New log entries get ids after every entry that the
 -- owner has seen. Fenced.
--- KEYS: own, meta, log, base. ARGV: fence arguments, the position up to which the owner has read.
 -- Returns the base of the log as stored in Redis: position, edges, voids.
-if redis.call('HLEN', KEYS[4]) == 0 then
-  redis.call('HSET', KEYS[4], 'edges', '') -- as a claim does
+local meta, log, base = KEYS[2], KEYS[3], KEYS[4] -- of the fence's keys
+local read_upto = ARGV[6] -- the position up to which the owner has read
+
+if redis.call('HLEN', base) == 0 then
+  redis.call('HSET', base, 'edges', '') -- as a claim does
 end
-if ARGV[6] ~= '0-0' then
-  local lost = string.match(redis.call('HGET', KEYS[2], 'unchecked') or '', '%S+')
-  redis.call('HSETNX', KEYS[4], 'restoring', lost or ARGV[6]) -- until the next trim; see claim.lua
+if read_upto ~= '0-0' then
+  local lost = string.match(redis.call('HGET', meta, 'unchecked') or '', '%S+')
+  redis.call('HSETNX', base, 'restoring', lost or read_upto) -- until the next trim; see claim.lua
 end
-local placed = redis.pcall('XADD', KEYS[3], ARGV[6], 'p', '', 'b', '')
+local placed = redis.pcall('XADD', log, read_upto, 'p', '', 'b', '')
 if type(placed) == 'string' then
-  redis.call('XDEL', KEYS[3], placed)
-  redis.call('HSET', KEYS[2], 'last', placed)
+  redis.call('XDEL', log, placed)
+  redis.call('HSET', meta, 'last', placed)
 end
-return redis.call('HMGET', KEYS[4], 'position', 'edges', 'voids')
+return redis.call('HMGET', base, 'position', 'edges', 'voids')

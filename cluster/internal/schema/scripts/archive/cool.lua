@@ -1,10 +1,14 @@
 -- Removes a room that the archive holds. Fenced.
--- KEYS: own, meta, log, base, due, rooms, live, the room's checkpoint, document, sessions and tail,
--- and the room set of each format version but the oldest.
--- ARGV: fence arguments, room, the id of the archived checkpoint.
 -- Returns 1 if it did.
-local checkpoint = redis.call('HMGET', KEYS[8], 'id', 'applied')
-if (checkpoint[1] or '') ~= ARGV[7] or redis.call('SISMEMBER', KEYS[7], ARGV[6]) == 1 then
+local base = KEYS[4] -- of the fence's keys
+local due, rooms, live = KEYS[5], KEYS[6], KEYS[7]
+local room_meta, pages, sessions, tail = KEYS[8], KEYS[9], KEYS[10], KEYS[11] -- the room's keys
+local room = ARGV[6]
+local archived_id = ARGV[7] -- of the checkpoint
+local version_sets = { unpack(KEYS, 12) } -- the room set of each format version but the oldest
+
+local checkpoint = redis.call('HMGET', room_meta, 'id', 'applied')
+if (checkpoint[1] or '') ~= archived_id or redis.call('SISMEMBER', live, room) == 1 then
   return 0
 end
 -- A replay of entries that the checkpoint covers would need its sessions.
@@ -13,14 +17,14 @@ local function parts(id)
   return tonumber(ms), tonumber(sequence)
 end
 local ms, sequence = parts(checkpoint[2])
-local baseMS, baseSequence = parts(redis.call('HGET', KEYS[4], 'position'))
+local baseMS, baseSequence = parts(redis.call('HGET', base, 'position'))
 if ms > baseMS or (ms == baseMS and sequence > baseSequence) then
   return 0
 end
-redis.call('UNLINK', KEYS[8], KEYS[9], KEYS[10], KEYS[11])
-redis.call('ZREM', KEYS[5], ARGV[6])
-redis.call('ZREM', KEYS[6], ARGV[6])
-for i = 12, #KEYS do
-  redis.call('SREM', KEYS[i], ARGV[6])
+redis.call('UNLINK', room_meta, pages, sessions, tail)
+redis.call('ZREM', due, room)
+redis.call('ZREM', rooms, room)
+for _, set in ipairs(version_sets) do
+  redis.call('SREM', set, room)
 end
 return 1

@@ -1,16 +1,19 @@
 -- Records whether a room is due to be archived, and adds changes to its tail. Fenced.
--- KEYS: own, meta, log, base, due, tail.
--- ARGV: fence arguments, room, the time of its oldest unarchived change in ms or 0 if there is none,
--- the most bytes that the tail may have beforehand, changes.
-if ARGV[7] == '0' then
-  redis.call('ZREM', KEYS[5], ARGV[6])
+local due, tail = KEYS[5], KEYS[6]
+local room = ARGV[6]
+local since_ms = ARGV[7] -- the time of its oldest unarchived change, or 0 if there is none
+local max_tail_bytes = tonumber(ARGV[8]) -- before the changes are added
+local changes = ARGV[9]
+
+if since_ms == '0' then
+  redis.call('ZREM', due, room)
 else
-  redis.call('ZADD', KEYS[5], ARGV[7], ARGV[6])
+  redis.call('ZADD', due, since_ms, room)
 end
-if redis.call('STRLEN', KEYS[6]) > tonumber(ARGV[8]) then
-  redis.call('UNLINK', KEYS[6])
+if redis.call('STRLEN', tail) > max_tail_bytes then
+  redis.call('UNLINK', tail)
 end
-if ARGV[9] ~= '' then
-  redis.call('APPEND', KEYS[6], ARGV[9])
+if changes ~= '' then
+  redis.call('APPEND', tail, changes)
 end
 return 1

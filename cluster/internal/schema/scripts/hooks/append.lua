@@ -1,17 +1,21 @@
 -- Appends room events to a partition's webhook queue, skipping duplicates. Returns the number of
 -- oldest events dropped. Fenced.
--- KEYS: the fence's keys, queue, queued (room → sequence of its last event).
--- ARGV: the fence's arguments, event limit, byte limit (assuming events of this size), lowest
--- sequence to remember, then each event's room, sequence and text.
+local queue = KEYS[5]
+local queued = KEYS[6] -- room → sequence of its last event
+local max_events = tonumber(ARGV[6])
+local max_bytes = tonumber(ARGV[7]) -- assuming events of this size
+local min_sequence = ARGV[8] -- the lowest to remember
+local first_event = 9 -- from here on, ARGV has each event's room, sequence and text
+
 local bytes, entry = 0, 100 -- Redis's overhead per entry
-for i = 9, #ARGV, 3 do
-  bytes = bytes + #ARGV[i + 2] + entry
-  local sequence = tonumber(ARGV[i + 1])
-  if sequence > tonumber(redis.call('ZSCORE', KEYS[6], ARGV[i]) or '-1') then
-    redis.call('XADD', KEYS[5], '*', 'e', ARGV[i + 2])
-    redis.call('ZADD', KEYS[6], ARGV[i + 1], ARGV[i])
+for i = first_event, #ARGV, 3 do
+  local room, sequence, text = ARGV[i], ARGV[i + 1], ARGV[i + 2]
+  bytes = bytes + #text + entry
+  if tonumber(sequence) > tonumber(redis.call('ZSCORE', queued, room) or '-1') then
+    redis.call('XADD', queue, '*', 'e', text)
+    redis.call('ZADD', queued, sequence, room)
   end
 end
-redis.call('ZREMRANGEBYSCORE', KEYS[6], '-inf', '(' .. ARGV[8])
-local most = math.floor(tonumber(ARGV[7]) / (bytes * 3 / (#ARGV - 8)))
-return redis.call('XTRIM', KEYS[5], 'MAXLEN', math.min(tonumber(ARGV[6]), most))
+redis.call('ZREMRANGEBYSCORE', queued, '-inf', '(' .. min_sequence)
+local most = math.floor(max_bytes / (bytes * 3 / (#ARGV - first_event + 1)))
+return redis.call('XTRIM', queue, 'MAXLEN', math.min(max_events, most))

@@ -1,9 +1,12 @@
 -- Releases a partition whose rooms were converted. Its old log stays if some are unreadable. Fenced.
--- KEYS: the fence's keys, the unreadable rooms, the keys that were set aside...
 -- Returns the number of unreadable rooms.
-local unreadable = redis.call('ZCARD', KEYS[5])
+local own = KEYS[1] -- of the fence's keys
+local unreadable_rooms = KEYS[5]
+local old_keys = { unpack(KEYS, 6) } -- those that were set aside
+
+local unreadable = redis.call('ZCARD', unreadable_rooms)
 if unreadable == 0 then
-  redis.call('UNLINK', unpack(KEYS, 6))
+  redis.call('UNLINK', unpack(old_keys))
 end
-redis.call('HSET', KEYS[1], 'migration', 'done', 'released', '1')
+redis.call('HSET', own, 'migration', 'done', 'released', '1')
 return unreadable
