@@ -74,10 +74,6 @@ type Config struct {
 	// GossipKeys encrypt the gossip. Each is 16, 24 or 32 bytes, base64-encoded. The first key
 	// encrypts and any of them decrypts. [Node.SetGossipKeys] changes them. Default: no encryption.
 	GossipKeys []string
-	// GossipKey, if set, counts as the first of GossipKeys.
-	//
-	// Deprecated: Use GossipKeys.
-	GossipKey string
 	// GossipInsecure confirms that GossipKeys is empty on purpose. Without it, unencrypted gossip
 	// on a non-loopback address logs a warning.
 	GossipInsecure bool

@@ -41,7 +41,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.keyring, err = gossip.Keyring(c.gossipKeys()); err != nil {
+	if c.keyring, err = gossip.Keyring(c.GossipKeys); err != nil {
 		return nil, err
 	}
 	if c.keyring == nil && !c.GossipInsecure && !c.gossipIsLocal() {

@@ -44,10 +44,6 @@ func (c Config) Validate() error {
 	check("PeerAdvertise", checkAdvertise(c.PeerAdvertise))
 	_, problem := gossip.ParseKeys(c.GossipKeys)
 	check("GossipKeys", problem)
-	if c.GossipKey != "" {
-		_, problem = gossip.ParseKeys([]string{c.GossipKey})
-		check("GossipKey", problem)
-	}
 	if c.LeaseTTL != 0 && (c.LeaseTTL < minLease || c.LeaseTTL > maxTime) {
 		check("LeaseTTL", fmt.Errorf("is not between %s and %dh", minLease, maxTime/time.Hour))
 	}

@@ -27,7 +27,7 @@ var layers = []string{
 	"internal/ driver pacing wal writebehind",
 	"room/history",
 	"room",
-	"internal/ filehttp inflight roomfile schema1 testutil/hosttest room/ rulesfile webhook",
+	"internal/ filehttp inflight roomfile testutil/hosttest room/ rulesfile webhook",
 	"room/files",
 	"store/archive/internal/format",
 	"store/archive/internal/objects",
@@ -49,6 +49,7 @@ var layers = []string{
 	"cluster/internal/ checkpoint",
 	"cluster/internal/ hookqueue lease ring",
 	"cluster/internal/ redishealth",
+	"cluster/internal/migrate/schema1",
 	"cluster/internal/ migrate nodeenv",
 	"cluster/internal/ archiver delivery edge nodeenv/envtest",
 	"cluster/internal/ owner",
@@ -81,7 +82,7 @@ var forbiddenDeps = map[string][]string{
 }
 
 // mayImportUpwards lists the folders of internal that build on the public packages.
-var mayImportUpwards = []string{"internal/assembly", "internal/testutil/", "internal/schema1"}
+var mayImportUpwards = []string{"internal/assembly", "internal/testutil/"}
 
 // importsUpwards reports whether a package that is below the public ones depends on one of them.
 func importsUpwards(name, dep string) bool {

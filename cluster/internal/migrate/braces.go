@@ -7,10 +7,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/migrate/schema1"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/roomkey"
-	"github.com/weftsync/weft/internal/schema1"
 )
 
 // Escaped reports whether room ids with braces are escaped; see [roomkey].

@@ -1,6 +1,5 @@
-// Package schema1 reads what release 0.1 stored in Redis, which it called schema 1. Only the
-// deprecated store.Redis writes it, through [Save]. The layout is frozen, so nothing here follows
-// changes to the current one.
+// Package schema1 reads what release 0.1 stored in Redis, which it called schema 1. The layout is frozen,
+// so nothing here follows changes to the current one.
 //
 // Each of the 271 partitions has these keys, after the prefix:
 //
