@@ -8,7 +8,7 @@ import (
 
 func TestScriptsNameTheirKeysAndArgumentsFirst(t *testing.T) {
 	firstLines := regexp.MustCompile(`^(--.*\n|do\n| *local .*\n)*`)
-	byNumber := regexp.MustCompile(`(KEYS|ARGV)(\[|, )\d`)
+	byNumber := regexp.MustCompile(`(KEYS|ARGV)\[\d|unpack\((KEYS|ARGV), \d`)
 	err := fs.WalkDir(scriptFiles, ".", func(path string, file fs.DirEntry, err error) error {
 		if err != nil || file.IsDir() {
 			return err
