@@ -46,11 +46,11 @@ func (c *call) recoverErasure(lost *document.Document) {
 
 // recoverChanges merges a lost state like the answer of a client that has seen it.
 func (c *call) recoverChanges(lost *document.Document) {
-	var earlier *resync.Earlier
-	if !c.limits.has(withRolesInResyncs) {
-		earlier = new(resync.Earlier)
+	var oldSender *resync.OldSender
+	if c.limits.old.TrustsAnswers() {
+		oldSender = new(resync.OldSender)
 	}
-	merge, removals := resync.MergeArchived(c.doc, lost, earlier)
+	merge, removals := resync.MergeArchived(c.doc, lost, oldSender)
 	if merge == nil {
 		return
 	}

@@ -40,12 +40,12 @@ func (s *State) handleRequest(e *Event) {
 
 func (c *call) dispatch() {
 	kind := c.Kind
-	if c.limits.has(withGuards) {
+	if !c.limits.old.LacksGuards() {
 		kind = kind.Unguarded()
 	}
 	c.answer.Guarded = kind != c.Kind
 	switch exists := c.room.exists(); {
-	case !c.limits.has(withHistory) && (kind == request.AskErase || kind == request.AskRecover || kind == request.AskArchive || c.Past != nil):
+	case c.limits.old.LacksHistory() && (kind == request.AskErase || kind == request.AskRecover || kind == request.AskArchive || c.Past != nil):
 		c.refuse("upgrading", "")
 	case kind == request.AskArchive:
 	case kind == request.AskRemind:
@@ -54,7 +54,7 @@ func (c *call) dispatch() {
 		}
 	case kind == request.AskRecover:
 		c.recover()
-	case (exists || c.limits.has(withGuards)) && c.answerRetry():
+	case (exists || !c.limits.old.LacksGuards()) && c.answerRetry():
 	case kind == request.AskCreate && exists:
 		c.refuse("exists", "")
 	case kind == request.AskCreate:
@@ -71,11 +71,11 @@ func (c *call) dispatch() {
 		c.fromHistory()
 	case !exists:
 		c.refuse("no room", "")
-	case kind == request.AskWrite && c.Cures && c.limits.has(withRules):
+	case kind == request.AskWrite && c.Cures && !c.limits.old.LacksRules():
 		c.guard(c.repair)
 	case kind == request.AskWrite:
 		c.guard(func() { c.write(&write{client: c.Client, author: c.User}, c.Text) })
-	case kind == request.AskRestore && c.limits.has(withHistory):
+	case kind == request.AskRestore && !c.limits.old.LacksHistory():
 		c.guard(c.restore)
 	case kind == request.AskSay:
 		c.room.out.Broadcast("", wire.Event(c.Text))
@@ -106,7 +106,7 @@ func (c *call) write(w *write, patches []byte) bool {
 		return false
 	}
 	w.Message, w.Origin, w.room = m, patch.Backend, c.room
-	if !w.restores && c.limits.has(withMissingKeys) {
+	if !w.restores {
 		c.answer.Missing = missingEntries(c.doc, &m.Document)
 	}
 	w.check()

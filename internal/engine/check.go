@@ -14,17 +14,17 @@ import (
 func (w *write) check() {
 	d, l, x := w.room.doc, w.room.limits, w.session
 	if w.From(patch.OwnEdit) {
-		if l.has(withHistory) {
+		if !l.old.LacksHistory() {
 			x.erasure.Filter(d, &w.Write)
 		}
-		if l.has(withRules) && len(w.Correct.Patches) > 0 {
+		if !l.old.LacksRules() && len(w.Correct.Patches) > 0 {
 			reword.AdoptRefusedFields(d, &w.Write, w.mayCopy)
 		}
-		if l.has(withResyncMerge) {
-			x.resync = x.resync.WithEdits(d, &w.Document, !l.has(withOwnEditsApart))
+		if !l.old.TakesAnswersAsEdits() {
+			x.resync = x.resync.WithEdits(d, &w.Document, l.old)
 		}
 	}
-	if l.has(withRewording) && !w.ReadOnly {
+	if !l.old.LacksRewording() && !w.ReadOnly {
 		if !w.repairs {
 			reword.KeepSingletons(d, &w.Write, w.mayCopy)
 		}
@@ -35,10 +35,10 @@ func (w *write) check() {
 	if !x.viewOrNil().Prepare(&w.Write) {
 		w.refusal = &closeOverAllowance
 	}
-	if l.rules != nil && l.has(withRules) && !w.ReadOnly {
+	if l.rules != nil && !l.old.LacksRules() && !w.ReadOnly {
 		w.enforceRules()
 	}
-	if l.rules != nil && !l.rules.Report && l.has(withPlainWrites) && !w.ReadOnly {
+	if l.rules != nil && !l.rules.Report && !l.old.LacksPlainWrites() && !w.ReadOnly {
 		reword.ExpandDeltasOnObjects(d, &w.Document, w.mayCopy)
 		if w.From(patch.OwnEdit) {
 			reword.ClientPartsAsUpdates(d, &w.Write, w.mayCopy)
@@ -48,7 +48,7 @@ func (w *write) check() {
 
 // mayCopy is the write's [reword.Budget].
 func (w *write) mayCopy(size int) bool {
-	return !w.room.limits.has(withCopyBudget) || w.room.out.Budget.Copy(size)
+	return w.room.limits.old.CopiesFreely() || w.room.out.Budget.Copy(size)
 }
 
 // enforceRules asks package policy for a verdict, and applies it. A backend's new write fails as a whole, because the
@@ -56,13 +56,12 @@ func (w *write) mayCopy(size int) bool {
 func (w *write) enforceRules() {
 	s, set := w.room, w.room.limits.rules
 	input := policy.Write{
-		Kind:            w.kind,
-		Document:        &w.Document,
-		Presence:        &w.Presence,
-		Role:            w.role,
-		Sanitize:        !set.Report && (!w.From(patch.Backend) || w.restores),
-		KeepsLaterLinks: s.limits.has(withLaterLinksKept),
-		Strict:          s.limits.has(withStrictRoles),
+		Kind:     w.kind,
+		Document: &w.Document,
+		Presence: &w.Presence,
+		Role:     w.role,
+		Sanitize: !set.Report && (!w.From(patch.Backend) || w.restores),
+		Old:      s.limits.old,
 	}
 	if w.session != nil {
 		input.Subject, input.Claimed, input.Present = w.session.subject, w.authors, presenceKeys{w.session}
@@ -101,14 +100,14 @@ func (w *write) noteRefusal(r *policy.Refusal, leftOut bool) {
 	switch {
 	case r.Whole:
 		w.CorrectWhole(wire.ComponentPatch{Key: r.Key})
-	case r.Key == nil && r.Forbidden != nil && w.room.limits.has(withOwnEditsApart):
+	case r.Key == nil && r.Forbidden != nil && !w.room.limits.old.MixesOwnEdits():
 		w.voidDeletions = append(w.voidDeletions, document.Missing(string(r.Forbidden.Key)))
 	default:
 		w.CorrectFields = patch.AppendUpdate(w.CorrectFields, r.Key, r.Fields)
 	}
 	if r.Forbidden != nil {
 		w.session.resync = w.session.resync.WithForbidden(r.Forbidden)
-	} else if r.Whole && w.From(patch.OwnEdit) && w.room.limits.has(withOwnEditsApart) { // an entity beyond the limit
+	} else if r.Whole && w.From(patch.OwnEdit) && !w.room.limits.old.MixesOwnEdits() { // an entity beyond the limit
 		w.session.resync = w.session.resync.WithForbidden(&wire.ComponentPatch{Key: r.Key, Exists: wire.Creates})
 	}
 }

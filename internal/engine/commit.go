@@ -14,7 +14,7 @@ import (
 // the write. If not, a client's session is closed.
 func (w *write) commit() bool {
 	s := w.room
-	w.distrustNewRoom()
+	w.distrustOldFirstWrite()
 	s.views.BeforeCommit(&w.Write, w.session.viewOrNil())
 	appliedForServer := false
 	switch {
@@ -59,8 +59,8 @@ func (w *write) commitForClient() (applied bool) {
 func (w *write) applyForServer() (applied bool) {
 	s, l := w.room, &w.Document
 	if w.removals != nil {
-		if !s.limits.has(withLaterLinksKept) {
-			l.Patches = l.Patches[:1] // earlier editions lose the patch that breaks a cycle
+		if s.limits.old.BreaksLaterLinks() {
+			l.Patches = l.Patches[:1] // without the patch that breaks a cycle
 		}
 		l.Patches = append([]wire.ComponentPatches{w.removals}, l.Patches...)
 		patch.Reencode(l)
@@ -87,7 +87,7 @@ func (w *write) applyWithinLimits() bool {
 	edit := document.Edit{Patches: &w.Document, Now: s.now, TombstoneTTL: s.limits.TombstoneTTL, OmitsUnknown: w.mayUpdateRejected()}
 	edit.KeepsText = w.restores // the room has built that text itself
 	edit.MayRepeat = w.session != nil
-	if s.limits.has(withAuthors) && len(w.Document.Patches) > 0 {
+	if !s.limits.old.LacksAuthors() && len(w.Document.Patches) > 0 {
 		edit.Authors, edit.Reassigns = w.authors, w.authors != nil
 		edit.Authors.AddNew(s.doc, &w.Document, w.author)
 		if !w.DryRun && s.limits.needsMarks() {
@@ -108,7 +108,7 @@ func (w *write) applyWithinLimits() bool {
 func (w *write) mayUpdateRejected() bool {
 	l, x := w.room.limits, w.session
 	superseded := x != nil && x.resync != nil && x.resync.Saw < w.room.doc.Record().Superseded
-	return l.has(withoutStrayUpdates) && (l.rules != nil && !l.rules.Report || superseded)
+	return !l.old.BroadcastsStrayUpdates() && (l.rules != nil && !l.rules.Report || superseded)
 }
 
 func (w *write) mayExceedLimits() bool {

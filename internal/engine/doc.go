@@ -8,6 +8,7 @@
 //
 // This package has the sessions, and puts the packages in its folders together. Each may import only earlier lines:
 //
+//	old           how the log entries of earlier releases are applied
 //	patch, meta   keys and lists of patches; time, gaps and the room's record
 //	value         one field's value, and buffer deltas
 //	document      components, snapshots and the history of changes
@@ -39,6 +40,6 @@
 // # Compatibility
 //
 // In a cluster, every node must get the same room from the same log, also during an upgrade. So a change to what an
-// event does to a document needs a new edition (edition.go). Package room has aliases for many types of this package,
+// event does to a document needs a new edition (package old). Package room has aliases for many types of this package,
 // whose exported fields and methods are therefore public API.
 package engine

@@ -11,9 +11,9 @@ import (
 )
 
 // An earlier release does nothing with a guarded request, and forgets its keys with the room.
-func TestGuardsUnderTheFirstRules(t *testing.T) {
+func TestGuardsInTheFirstEdition(t *testing.T) {
 	s := newScenario(t, `{"a":{"_exists":true}}`)
-	s.limits.edition = 1
+	s.limits.old = 1
 	refused := func(r *request.Request) {
 		t.Helper()
 		before := enginetest.JSON(t, s.state.doc.Snapshot())

@@ -53,7 +53,7 @@ func TestSnapshotPlusChangesIsTheNextSnapshot(t *testing.T) {
 		d, now := enginetest.Seeded(seed, 12_000), int64(1e14)
 		limits := Limits{MaxDocumentBytes: enginetest.Pick(d, 0, 0, 8000)}
 		if seed%5 == 0 {
-			limits.edition = 1
+			limits.old = 1
 		}
 		s := NewState(nil, limits)
 		s.KeepChanges()
@@ -235,9 +235,9 @@ func TestNoClientBringsErasedContentBack(t *testing.T) {
 	}
 }
 
-func TestFirstRulesRefuseTheArchivesRequests(t *testing.T) {
+func TestTheFirstEditionRefusesTheArchivesRequests(t *testing.T) {
 	s := newScenario(t, `{"a":{"_exists":true}}`)
-	s.limits.edition = 1
+	s.limits.old = 1
 	for _, kind := range []request.Kind{request.AskErase, request.AskRecover, request.AskArchive} {
 		if a := s.apply(Event{Kind: Asked, Request: &request.Request{Kind: kind}}); !errors.Is(a.Err(), request.ErrOldEdition) || a.Guarded {
 			t.Errorf("%s: %+v", kind, a)

@@ -19,10 +19,10 @@ func (c *call) create() {
 			return
 		}
 	}
-	if d.Journal.SetKind(document.ChangeImport); c.limits.has(withAuthors) {
+	if d.Journal.SetKind(document.ChangeImport); !c.limits.old.LacksAuthors() {
 		snapshot = document.WithAuthor(snapshot, c.User)
 	}
-	needsGap := c.limits.has(withResyncMerge) && (snapshot.Timestamp() > 0 || snapshot.Len() > 0)
+	needsGap := !c.limits.old.TakesAnswersAsEdits() && (snapshot.Timestamp() > 0 || snapshot.Len() > 0)
 	switch {
 	case !c.limits.fits(document.ComponentsOf(snapshot), document.MemoryOf(snapshot), true):
 		c.refuse("too large", "")
@@ -30,7 +30,7 @@ func (c *call) create() {
 	case d.Timestamp() == 0 && d.Len() == 0:
 		if d.Import(snapshot, !needsGap, c.now); needsGap {
 			record.Superseded = min(c.now, d.Record().Superseded)
-			if c.limits.has(withRankedAnswers) {
+			if !c.limits.old.ForgetsAnswers() {
 				record.Fills = resync.ImportedFills(d.Record().Fills)
 				record.Receipts = meta.ImportedReceipts(d.Record().Receipts)
 			}
@@ -51,18 +51,18 @@ func (c *call) create() {
 		}
 	}
 	record.Created, record.Deleted = d.Timestamp() == 0, 0
-	if d.SetRecord(record); c.limits.hasRoles() { // see earlier.go
+	if d.SetRecord(record); c.limits.hasRoles() { // see old.go
 		resync.Distrust(d, c.now)
 	}
 }
 
 // delete deletes every component, closes all sessions, and refuses joins until a time.
 func (c *call) delete(closedUntil int64) {
-	if c.limits.has(withResyncMerge) {
+	if !c.limits.old.TakesAnswersAsEdits() {
 		c.doc.Supersede()
 	}
-	c.doc.Delete(c.limits.has(withRewording), closedUntil, c.now)
-	if r := c.doc.Record(); !c.limits.has(withGuards) {
+	c.doc.Delete(!c.limits.old.LacksRewording(), closedUntil, c.now)
+	if r := c.doc.Record(); c.limits.old.LacksGuards() {
 		r.Writes = nil
 		c.doc.SetRecord(r)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/old"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/wire"
 )
@@ -25,8 +26,8 @@ type Limits struct {
 	// (initialState): such a client keeps showing the components whose deletion it is not sent.
 	TombstoneTTL time.Duration
 
-	edition edition       // 0 means the newest
-	rules   *rules.Logged // nil if there are none
+	old   old.Edition
+	rules *rules.Logged // nil if there are none
 }
 
 // WithDefaults returns l with its zero fields replaced.
@@ -53,13 +54,21 @@ func UnderRules(l Limits, r *rules.Logged) Limits {
 	return l
 }
 
+// InEdition returns limits under which events are applied as in a log entry of a format version; see package old.
+func InEdition(l Limits, version int) Limits {
+	l.old = old.Edition(version)
+	return l
+}
+
 // hasRoles reports whether events are checked against roles.
-func (l *Limits) hasRoles() bool { return l.rules != nil && l.rules.Roles != nil && l.has(withRules) }
+func (l *Limits) hasRoles() bool {
+	return l.rules != nil && l.rules.Roles != nil && !l.old.LacksRules()
+}
 
 // fits reports whether a document that uses the given memory is within the limit. Tombstones are never dropped, and
 // must not keep earlier work from coming back. So after a restore, tombstones may take as much memory again.
 func (l *Limits) fits(components document.Components, memory int, restores bool) bool {
-	if memory > l.MaxDocumentBytes && memory/2 <= l.MaxDocumentBytes && restores && l.has(withWideRestores) {
+	if memory > l.MaxDocumentBytes && memory/2 <= l.MaxDocumentBytes && restores && !l.old.HasNarrowRestores() {
 		memory -= components.TombstoneMemory()
 	}
 	return memory <= l.MaxDocumentBytes

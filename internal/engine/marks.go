@@ -26,8 +26,10 @@ import (
 // maxMissedMarks bounds the marks that a client is sent when it reconnects.
 const maxMissedMarks = 2000
 
-// needsMarks reports whether any role depends on authors, in an edition that has marks.
-func (l *Limits) needsMarks() bool { return l.hasRoles() && l.has(withMarks) && l.rules.UsesAuthors() }
+// needsMarks reports whether any role depends on authors.
+func (l *Limits) needsMarks() bool {
+	return l.hasRoles() && !l.old.LacksMarks() && l.rules.UsesAuthors()
+}
 
 // getsMarks reports whether a session is sent the marks for its subject's new entities.
 func (x *session) getsMarks() bool {
@@ -38,9 +40,6 @@ func (x *session) getsMarks() bool {
 		return false
 	}
 	l := x.room.limits
-	if !l.has(withMarksByRole) { // earlier editions send marks whatever the role
-		return true
-	}
 	// A mark is useless to a session whose answer to a resync the room would refuse.
 	return x.MayWrite() && (l.rules.Report || l.rules.Role(x.grant.Role) != rules.Reader)
 }
@@ -50,9 +49,6 @@ func (x *session) getsMissedMarks() bool {
 	l := x.room.limits
 	if !l.needsMarks() || !x.getsMarks() {
 		return false
-	}
-	if !l.has(withMarksByRole) { // earlier editions send marks whatever the role
-		return true
 	}
 	// A role that does not depend on authors needs marks only to keep other users from claiming its entities. Those for new
 	// entities suffice, because a room loses its new entities first.

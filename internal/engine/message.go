@@ -19,7 +19,7 @@ func (x *session) receive(m *wire.Message) {
 	}
 	x.awaitsFirstMessage = false
 	x.room.out.Budget.Open(m)
-	if m.Kind == wire.Reconnect && m.Module && x.room.limits.has(withModule) {
+	if m.Kind == wire.Reconnect && m.Module && !x.room.limits.old.LacksModule() {
 		x.becomeModule()
 		x.sendSessionInfo()
 	}
@@ -29,7 +29,7 @@ func (x *session) receive(m *wire.Message) {
 	switch {
 	case m.Kind == wire.Reconnect:
 		x.receiveReconnect(w)
-	case x.resync != nil && !w.ReadOnly && patch.AnswersResync(m) && patches == 1 && x.room.limits.has(withResyncMerge):
+	case x.resync != nil && !w.ReadOnly && patch.AnswersResync(m) && patches == 1 && !x.room.limits.old.TakesAnswersAsEdits():
 		x.receiveAnswer(w)
 	case x.isModule() && patches+corrections > 0:
 		x.receiveFromModule(w)
@@ -71,7 +71,7 @@ func (x *session) receivePatch(w *write) {
 // sendClearedLinks sends the links that the rules have cleared in a write. They must precede an echo or a
 // correction that would close the cycle in the client.
 func (x *session) sendClearedLinks(w *write) {
-	if w.clearedLinks != nil && x.room.limits.has(withLaterLinksKept) {
+	if w.clearedLinks != nil && !x.room.limits.old.BreaksLaterLinks() {
 		x.sendParts(document.NamedFields(x.room.doc, w.clearedLinks))
 	}
 }
@@ -87,7 +87,7 @@ func (x *session) receiveReconnect(w *write) {
 	if !x.isModule() || w.LastTimestamp > 0 { // the module keeps its undo history when it fetches the document anew
 		x.erasure.Reconnected(s.doc, w.LastTimestamp)
 	}
-	if !w.ReadOnly && s.limits.has(withResyncMerge) {
+	if !w.ReadOnly && !s.limits.old.TakesAnswersAsEdits() {
 		if x.resync = nil; lost || ahead {
 			x.resync = &resync.Pending{Saw: int64(min(w.LastTimestamp, float64(s.doc.Next())))}
 		}

@@ -44,7 +44,7 @@ func inEffect(r meta.Record, now int64) meta.Record {
 
 // moderate carries out an [request.AskModerate].
 func (c *call) moderate() {
-	if !c.limits.has(withSubjects) || c.Measure == nil {
+	if c.limits.old.LacksSubjects() || c.Measure == nil {
 		c.refuse("upgrading", "")
 		return
 	}
@@ -85,7 +85,7 @@ func appendBounded(list []meta.Measure, m meta.Measure) []meta.Measure {
 func (c *call) recoverMeasures(lost meta.Record) {
 	for _, m := range meta.Measures(lost, c.now) {
 		taken := slices.ContainsFunc(meta.Measures(c.doc.Record(), c.now), func(held meta.Measure) bool { return meta.SlotOf(held) == meta.SlotOf(m) })
-		if !taken && (m.Subject == "" || c.limits.has(withSubjects)) {
+		if !taken && (m.Subject == "" || !c.limits.old.LacksSubjects()) {
 			c.impose(m)
 		}
 	}
@@ -93,7 +93,7 @@ func (c *call) recoverMeasures(lost meta.Record) {
 
 // moderated returns a subject, or "" if the event's edition has no measures about subjects.
 func (s *State) moderated(subject string) string {
-	if !s.limits.has(withSubjects) {
+	if s.limits.old.LacksSubjects() {
 		return ""
 	}
 	return subject
@@ -102,13 +102,13 @@ func (s *State) moderated(subject string) string {
 // measuresAreStale reports whether [State.enforceMeasures] must precede an event. Other events must not change a
 // session: a cluster does not replay every request, and a Leave has no edition.
 func (s *State) measuresAreStale(e *Event) bool {
-	return e.Kind != Asked && e.Kind != Leave && (s.now >= s.moderation.until || s.moderation.enabled != s.limits.has(withSubjects))
+	return e.Kind != Asked && e.Kind != Leave && (s.now >= s.moderation.until || s.moderation.enabled == s.limits.old.LacksSubjects())
 }
 
 // enforceMeasures applies the record's measures to all sessions. It does nothing to sessions that already conform.
 func (s *State) enforceMeasures() {
 	m := &s.moderation
-	m.active, m.until, m.enabled = nil, math.MaxInt64, s.limits.has(withSubjects)
+	m.active, m.until, m.enabled = nil, math.MaxInt64, !s.limits.old.LacksSubjects()
 	if stored := s.doc.Record().Subjects; m.enabled && stored != nil {
 		m.active = meta.BySlot(meta.Measures(meta.Record{Subjects: stored}, s.now))
 	}

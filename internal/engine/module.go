@@ -18,7 +18,7 @@ import (
 // corrections: the ack of an edit says which patches the room has applied. docs/reference/protocol.md lists the messages.
 
 // isModule reports whether the session gets the module's additions in this event.
-func (x *session) isModule() bool { return x.module && x.room.limits.has(withModule) }
+func (x *session) isModule() bool { return x.module && !x.room.limits.old.LacksModule() }
 
 func (x *session) becomeModule() {
 	x.view.Leave()
@@ -59,7 +59,7 @@ func (x *session) receiptFor(id []byte) (receipt meta.Receipt, repeated bool) {
 	// The key of release 0.5 can be forged. It is still looked up, for an edit whose ack was lost in the upgrade.
 	receipt = meta.Receipt{Tab: int64(patch.Hash(wire.AppendQuoted(nil, x.subject), tab) % (1 << 53)), Number: int64(number)}
 	repeated = meta.Covers(receipts, receipt)
-	if x.room.limits.has(withOwnReceipts) {
+	if !x.room.limits.old.SharesReceipts() {
 		receipt.Tab = meta.TabKey(x.subject, tab)
 		repeated = repeated || meta.Covers(receipts, receipt)
 	}

@@ -20,11 +20,11 @@ import (
 // skipClaimed keeps the room from issuing the timestamps that a reconnecting writer has seen.
 func (w *write) skipClaimed() {
 	s := w.room
-	if s.limits.has(withRolesInResyncs) {
-		resync.SkipClaimed(s.doc, w.LastTimestamp, s.now, s.limits.hasRoles())
-	} else {
-		w.recordClaim()
+	if s.limits.old.TrustsAnswers() {
+		w.recordOldClaim()
+		return
 	}
+	resync.SkipClaimed(s.doc, w.LastTimestamp, s.now, s.limits.hasRoles())
 }
 
 // receiveAnswer takes the answer to a resync as two writes: the state that the room had lost, and the client's own
@@ -33,7 +33,7 @@ func (x *session) receiveAnswer(w *write) {
 	s := x.room
 	s.merged = true
 	w.Origin = patch.Answer
-	if s.limits.has(withRules) {
+	if !s.limits.old.LacksRules() {
 		x.view.Prepare(&w.Write)
 	}
 	r := w.split(x.resync)
@@ -68,7 +68,7 @@ func (w *write) split(pending *resync.Pending) *recovery {
 	missing, reclaimed := w.claims()
 	from := w.sender(pending, reclaimed)
 	merge := resync.MergeAnswer(s.doc, pending, &w.Document, from)
-	if w.isRestricted() && !from.Literal {
+	if w.isRestricted() && !from.IsRoomState {
 		merge.OmitEdits()
 	}
 	r := &recovery{answer: w, merge: merge, lost: w.merged(merge.Lost), edits: w.merged(merge.Edits), reclaimed: reclaimed}
@@ -77,11 +77,11 @@ func (w *write) split(pending *resync.Pending) *recovery {
 		r.edits.authors = maps.Clone(missing)
 	}
 	r.lost.Presence = w.Presence
-	if !from.Literal {
+	if !from.IsRoomState {
 		r.lost.kind = policy.Resent
 		r.edits.kind = policy.EditOfLost
 	}
-	if from.Earlier != nil && from.Earlier.Trusted {
+	if from.Old != nil && from.Old.Trusted {
 		r.lost.role = nil
 	}
 	return r
@@ -90,9 +90,9 @@ func (w *write) split(pending *resync.Pending) *recovery {
 // sender describes the writer of an answer.
 func (w *write) sender(pending *resync.Pending, reclaimed document.Authors) resync.Sender {
 	s := w.room
-	from := resync.Sender{Now: s.now, Refused: slices.Concat(w.Correct.Patches...), Literal: !s.limits.has(withOwnEditsApart)}
-	if !s.limits.has(withRolesInResyncs) {
-		from.Earlier = w.earlierSender(pending)
+	from := resync.Sender{Now: s.now, Refused: slices.Concat(w.Correct.Patches...), IsRoomState: s.limits.old.MixesOwnEdits()}
+	if s.limits.old.TrustsAnswers() {
+		from.Old = w.oldSender(pending)
 		return from
 	}
 	from.Reclaimed = reclaimed
@@ -107,7 +107,7 @@ func (w *write) sender(pending *resync.Pending, reclaimed document.Authors) resy
 // cannot know that it has ever existed. So such a mark counts only if the writer could take the id by an edit too.
 func (w *write) claims() (missing, resent document.Authors) {
 	s := w.room
-	if w.isRestricted() && !w.role.Create && s.limits.has(withRolesInResyncs) {
+	if w.isRestricted() && !w.role.Create && !s.limits.old.TrustsAnswers() {
 		maps.DeleteFunc(w.marked, func(entity string, _ bool) bool { return s.doc.Entities().Components(entity) == 0 })
 	}
 	return resync.Claimed(s.doc, w.marked, w.author, s.now)
@@ -129,7 +129,7 @@ func (r *recovery) commit() bool {
 	if !r.lost.commit() {
 		return false
 	}
-	wrote := len(r.lost.Document.Patches) > 0 || r.answer.role == nil && !s.limits.has(withRankedAnswers)
+	wrote := len(r.lost.Document.Patches) > 0 || r.answer.role == nil && s.limits.old.ForgetsAnswers()
 	r.merge.Record(r.merge.Lost != nil && wrote)
 	s.doc.Journal.SetKind(document.ChangeEdit)
 	if r.merge.Kept != nil { // unchecked, since the room has these values: a new timestamp keeps other answers from replacing them

@@ -16,7 +16,7 @@ func (c *call) fromHistory() {
 		do, revives = c.revert, revives && c.doc.Timestamp() <= c.Past.Upto
 	}
 	source := meta.Source{From: c.Past.From, Selection: c.Past.Undoes}
-	if !c.limits.has(withNarrowReverts) {
+	if c.limits.old.HasWideReverts() {
 		source.Authors = nil
 	}
 	c.doc.Journal.SetSource(source)
@@ -43,7 +43,7 @@ func (c *call) restore() {
 	if to == nil {
 		return
 	}
-	if c.limits.has(withWideRestores) {
+	if !c.limits.old.HasNarrowRestores() {
 		keys = document.WithComponents(keys, c.doc.Snapshot())
 	}
 	from, cancel := c.doc.Only(keys), func() {}
@@ -62,9 +62,8 @@ func (c *call) restore() {
 
 // revert carries out an [request.AskRevert]. Package undo decides what the revert changes.
 func (c *call) revert() {
-	wide := c.limits.has(withWideRestores)
 	recreated := c.Past.Revives && c.doc.Record().Deleted == 0 // a new room has the id of the deleted room
-	result, err := undo.Rebase(c.doc, c.Text, undo.Options{Upto: c.Past.Upto, KeepReferences: wide, SkipAll: wide && recreated, Excess: c.excessOf})
+	result, err := undo.Rebase(c.doc, c.Text, undo.Options{Upto: c.Past.Upto, SkipAll: recreated, Excess: c.excessOf, Old: c.limits.old})
 	if err != nil {
 		c.refuse("bad patch", err.Error())
 		return
@@ -76,7 +75,7 @@ func (c *call) revert() {
 // excessOf returns the entities that the rules will leave out of a revert because the room is full.
 func (c *call) excessOf(r undo.Result) map[string]bool {
 	set := c.limits.rules
-	if set == nil || set.Report || set.MaxEntities == 0 || c.doc.Len()+r.To.Len() <= set.MaxEntities || !c.limits.has(withNarrowReverts) {
+	if set == nil || set.Report || set.MaxEntities == 0 || c.doc.Len()+r.To.Len() <= set.MaxEntities || c.limits.old.HasWideReverts() {
 		return nil
 	}
 	patches, n := document.CountedDifference(r.From, r.To)
@@ -94,7 +93,7 @@ func (c *call) excessOf(r undo.Result) map[string]bool {
 // accepted the change.
 func (c *call) replace(kind document.ChangeKind, from, to *document.Snapshot) bool {
 	patches, n := document.CountedDifference(from, to)
-	if kind == document.ChangeRevert && n.Changed > 0 && c.limits.has(withNarrowReverts) {
+	if kind == document.ChangeRevert && n.Changed > 0 && !c.limits.old.HasWideReverts() {
 		patches = undo.AsUpdates(c.doc, patches)
 	}
 	revives := c.Past != nil && c.Past.Revives && c.doc.Record().Deleted != 0

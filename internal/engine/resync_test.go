@@ -102,9 +102,9 @@ func TestImportedRoomIsFilledAndSkipsAhead(t *testing.T) {
 	s.wantSent("ada", `"new"`)
 }
 
-func TestFirstRulesTreatAnAnswerAsAnEdit(t *testing.T) {
+func TestTheFirstEditionTreatsAnAnswerAsAnEdit(t *testing.T) {
 	s := crashed(t, `{"a":{"_exists":true,"x":0}}`)
-	s.limits.edition = 1
+	s.limits.old = 1
 	s.write(`{"a":{"x":2}}`)
 	s.reconnect("ada", 3, ``)
 	s.answers("ada", `{"a":{"x":1}}`)

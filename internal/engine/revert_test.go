@@ -41,7 +41,7 @@ func TestARestoredRoomIsReportedAsCreated(t *testing.T) {
 	apply(&request.Request{Kind: request.AskCreate})
 	apply(&request.Request{Kind: request.AskDelete, For: 1000})
 	r := &request.Request{Kind: request.AskRestore, Past: &request.Past{Revives: true}, Text: []byte(`{"timestamp":0,"state":{"a":{}}}`)}
-	if a := s.Apply(Event{Kind: Asked, Request: r, Now: 1000, Limits: &Limits{edition: 1}})[0].Answer; !errors.Is(a.Err(), request.ErrOldEdition) {
+	if a := s.Apply(Event{Kind: Asked, Request: r, Now: 1000, Limits: &Limits{old: 1}})[0].Answer; !errors.Is(a.Err(), request.ErrOldEdition) {
 		t.Errorf("under the first rules: %v", a.Err())
 	}
 	if got := apply(r); len(got) != 1 || got[0].Kind != RoomCreated || s.Bars("ada", 1000) != nil {

@@ -60,10 +60,10 @@ func (s *State) join(e *Event) {
 		return
 	}
 	x := s.addSession(e.Session, e.Client, e.Grant)
-	if s.limits.has(withHistory) {
+	if !s.limits.old.LacksHistory() {
 		x.subject = subject
 	}
-	x.awaitsFirstMessage = s.limits.has(withCleanAnswers)
+	x.awaitsFirstMessage = !s.limits.old.MixesWorkarounds()
 	s.applyMeasures(x)
 	if d := s.presence.ofOthers(x.client); d != nil {
 		s.out.SendDiff(x.id, d)

@@ -67,7 +67,7 @@ func (x *session) selector() (sel policy.Selector, limited bool) {
 			return sel, false
 		}
 	}
-	return policy.NewSelector(x.room.doc, l.rules, role, x.subject), l.has(withCheckedSelections)
+	return policy.NewSelector(x.room.doc, l.rules, role, x.subject), true
 }
 
 // dropForbiddenSelections removes the selections that a writer may not have from its presence patches. They count as no
@@ -93,8 +93,8 @@ func (s *State) reviewSelections() {
 	if s.selections.current && bytes.Equal(s.selections.rules, text) {
 		clients = s.selections.flagged
 	}
-	s.selections = selectionReview{current: s.limits.has(withCheckedSelections), rules: text}
-	if !s.selections.current || len(clients) == 0 {
+	s.selections = selectionReview{current: true, rules: text}
+	if len(clients) == 0 {
 		return
 	}
 	var affected []*session
@@ -129,7 +129,7 @@ func (x *session) applyReaderDeselections(l *wire.List) {
 	s := x.room
 	var keys []string
 	for _, p := range patch.Entries(l) {
-		if p.Exists == wire.Deletes && s.presence.owners[string(p.Key)] == x.client && s.limits.has(withCheckedSelections) {
+		if p.Exists == wire.Deletes && s.presence.owners[string(p.Key)] == x.client {
 			keys = append(keys, string(p.Key))
 		}
 	}

@@ -41,16 +41,11 @@ func TestOnlyPermittedSelectionsAreBroadcast(t *testing.T) {
 	}
 }
 
-func TestSelectionsAreUncheckedInReportModeAndInEdition3(t *testing.T) {
+func TestSelectionsAreUncheckedInReportMode(t *testing.T) {
 	s, report := classroom(t), schoolRules()
 	report.Report = true
 	s.under(report).selects("bob", "t", true)
 	s.wantSent("", `"t/held":{"_exists":true}`)
-	s.limits = InEdition(s.limits, 3)
-	s.under(schoolRules()).selects("bob", "t", true)
-	s.wantSent("", `"t/held":{"_exists":true}`)
-	s.regrantBob(Grant{Permission: ReadOnly})
-	s.wantNotSent("held")
 }
 
 func TestSelectionEndsWhenTheRightIsLost(t *testing.T) {

@@ -101,7 +101,7 @@ func (s *State) begin(e *Event, x *session) {
 		s.doc.Journal.Begin(e.author(x), e.Now)
 	}
 	l := s.limits
-	s.views.Begin(clientview.Settings{Now: e.Now, Rules: l.rules, RolesEnforced: l.hasRoles() && !l.rules.Report, NewKeysRevive: l.has(withAuthors), CleanAnswers: l.has(withCleanAnswers)})
+	s.views.Begin(clientview.Settings{Now: e.Now, Rules: l.rules, RolesEnforced: l.hasRoles() && !l.rules.Report, Old: l.old})
 	if s.before, s.moderation.regranted = s.doc.Timestamp(), nil; s.measuresAreStale(e) {
 		s.enforceMeasures()
 	}
@@ -121,7 +121,7 @@ func (s *State) end(e *Event, writer *session) {
 		s.selections.current = false
 		s.reviewSelections()
 	}
-	if len(s.roster.observers) > 0 && s.doc.Timestamp() != s.before && s.limits.has(withSubjects) {
+	if len(s.roster.observers) > 0 && s.doc.Timestamp() != s.before && !s.limits.old.LacksSubjects() {
 		a := e.author(writer)
 		if writer == nil {
 			a.Subject = "" // the change stream names no backend

@@ -43,7 +43,7 @@ func (w *write) init(x *session, m *wire.Message) {
 	s := x.room
 	*w = write{}
 	w.Message, w.ReadOnly, w.room, w.session, w.size, w.author = m, !x.MayWrite(), s, x, len(m.Document.Raw), x.subject
-	if s.limits.has(withMarks) {
+	if !s.limits.old.LacksMarks() {
 		w.takeMarks()
 	}
 	if w.ReadOnly || !s.limits.hasRoles() || IsBackend(x.id) {

@@ -14,7 +14,7 @@ import (
 // ForgetRefused returns a correction that also keeps the refused fields that the room lacks out of later answers.
 // Only a deletion does that. The whole component follows in the same message, so the client never shows the deletion.
 func (v *View) ForgetRefused(w *patch.Write, patches []document.Parts) []document.Parts {
-	if v == nil || !v.room.CleanAnswers || v.room.Rules == nil || w.Kind != wire.Patch {
+	if v == nil || v.room.Old.MixesWorkarounds() || v.room.Rules == nil || w.Kind != wire.Patch {
 		return patches
 	}
 	d, refused := v.room.doc, w.CorrectFields
@@ -62,7 +62,7 @@ func (v *View) findIgnored(p *wire.ComponentPatch) {
 // TookLost notes the lost state that an answer has supplied. If that state has migrated a component, the room's values fit
 // the client now, so the ignored fields can be echoed after all.
 func (v *View) TookLost(lost wire.ComponentPatches) {
-	if v == nil || !v.room.CleanAnswers {
+	if v == nil || v.room.Old.MixesWorkarounds() {
 		return
 	}
 	for _, p := range lost {
@@ -75,7 +75,7 @@ func (v *View) TookLost(lost wire.ComponentPatches) {
 // findIgnoredLinks finds the links in an answer whose entities came back in the client's diff. The client has ignored
 // those links in the diff, so they are echoed.
 func (v *View) findIgnoredLinks(answer *wire.List) {
-	if !v.room.CleanAnswers || !(v.agreed > 0) || v.session.InlineDiffsLeft() <= 0 {
+	if v.room.Old.MixesWorkarounds() || !(v.agreed > 0) || v.session.InlineDiffsLeft() <= 0 {
 		return
 	}
 	regained := createdAfter(v.room.doc.Components(), v.agreed)

@@ -25,7 +25,7 @@ const danglingMark = `"weft:deleted:`
 // links again, because their entities may have come back.
 func (r *Room) unmarkDangling(w *patch.Write) {
 	l := &w.Document
-	if r.Rules == nil || !r.CleanAnswers || !bytes.Contains(l.Raw, []byte(danglingMark)) {
+	if r.Rules == nil || r.Old.MixesWorkarounds() || !bytes.Contains(l.Raw, []byte(danglingMark)) {
 		return
 	}
 	for _, p := range patch.Entries(l) {
@@ -106,7 +106,7 @@ func (r *Room) markedLinks(entities map[string]bool) (list document.Parts) {
 			list = append(list, document.NewPart(string(p.Key)))
 		}
 		marked := "null"
-		if r.CleanAnswers {
+		if !r.Old.MixesWorkarounds() {
 			marked = danglingMark + d.Value(d.Live(p.Key), name).Raw()[1:]
 		}
 		list[len(list)-1].AddToPart(document.Field{Name: string(name), Value: value.Of(marked)})

@@ -136,7 +136,7 @@ func (v *View) findUnchanged(w *patch.Write) {
 	f, d := &v.inFlight, v.room.doc
 	for _, p := range patch.Entries(&w.Document) {
 		onItsWay := f.sent != nil && f.sent[patch.Hash(p.Key, nil)] > f.flushedAt
-		if !onItsWay && v.room.CleanAnswers && d.Timestamp() > f.flushedUpto {
+		if !onItsWay && !v.room.Old.MixesWorkarounds() && d.Timestamp() > f.flushedUpto {
 			c := d.Live(p.Key)
 			onItsWay = c != nil && c.CreatedAfter(float64(f.flushedUpto))
 		}

@@ -26,7 +26,7 @@ func (r *Room) findRevived(w *patch.Write, writer *View) {
 			continue
 		}
 		switch c := r.doc.Get(p.Key); {
-		case c == nil && (!w.From(patch.OwnEdit) || r.NewKeysRevive && r.mayBeLinkTarget(w, writer, p.Key)), c != nil && !c.IsLive():
+		case c == nil && (!w.From(patch.OwnEdit) || !r.Old.LacksAuthors() && r.mayBeLinkTarget(w, writer, p.Key)), c != nil && !c.IsLive():
 			r.reviving = patch.WithEntity(r.reviving, string(p.Key))
 		case c != nil && writer != nil && (w.From(patch.Offline) || w.From(patch.Edit) && writer.isBuffered(w.ID)):
 			r.undone = patch.WithEntity(r.undone, string(p.Key))
@@ -41,7 +41,7 @@ func (r *Room) mayBeLinkTarget(w *patch.Write, writer *View, key []byte) bool {
 		return r.doc.Entities().Components(entity) == 0
 	}
 	// Rules may have refused an entity that has links to it, and a page's undo or redo then creates the entity.
-	return writer == nil || !writer.isBuffered(w.ID) || r.CleanAnswers && r.Rules != nil
+	return writer == nil || !writer.isBuffered(w.ID) || !r.Old.MixesWorkarounds() && r.Rules != nil
 }
 
 // resendLinks returns the links to the entities that the event has brought back. They count towards the writer's

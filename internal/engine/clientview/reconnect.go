@@ -202,7 +202,7 @@ func (v *View) findRecreated(w *patch.Write) {
 // MissingParents returns null for each parent that a component lacks, if the diff sends that component as an update. An update
 // removes no field, and the client's old parent could close a cycle.
 func (v *View) MissingParents() document.Parts {
-	if v == nil || v.room.Rules == nil || !v.room.CleanAnswers {
+	if v == nil || v.room.Rules == nil || v.room.Old.MixesWorkarounds() {
 		return nil
 	}
 	var entries wire.ComponentPatches

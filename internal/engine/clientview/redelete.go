@@ -48,7 +48,7 @@ func (r *Room) findRedeleted(w *patch.Write) {
 			r.redeleted = append(r.redeleted, string(p.Key))
 		case p.Exists == wire.Creates && (shown || c != nil && w.From(patch.Server) || w.From(patch.Merged|patch.Recovered)):
 			r.noteSentWhole(string(p.Key))
-			if shown && r.CleanAnswers {
+			if shown && !r.Old.MixesWorkarounds() {
 				r.replacedAt = r.doc.Next()
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/old"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/wire"
@@ -28,10 +29,7 @@ type Settings struct {
 	// Rules is nil if there are no rules. RolesEnforced means that they have roles and do not only report.
 	Rules         *rules.Logged
 	RolesEnforced bool
-	// NewKeysRevive means that a deleted entity also comes back through a component that it never had. Earlier editions lack it.
-	NewKeysRevive bool
-	// CleanAnswers keeps the workarounds out of the clients' answers to a resync; see answer.go. Earlier editions lack it.
-	CleanAnswers bool
+	Old           old.Edition
 }
 
 // event is the state that lasts from [Room.Begin] to [Room.End].

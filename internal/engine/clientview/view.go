@@ -188,7 +188,7 @@ func (v *View) AmendResync(edits wire.ComponentPatches, parts document.Parts) []
 		return v.complete(nil, parts, nil)
 	}
 	regained := maps.Clone(v.pending.relinked) // the answer may have brought links to them
-	if regained == nil && v.room.CleanAnswers {
+	if regained == nil && !v.room.Old.MixesWorkarounds() {
 		regained, v.pending.flushed = v.pending.flushed, nil
 	}
 	for _, c := range parts {

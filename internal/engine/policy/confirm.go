@@ -20,7 +20,7 @@ type Confirmer struct {
 // subject's.
 func NewConfirmer(d *document.Document, r *rules.Logged, role *rules.Role, subject string, claimed document.Authors) *Confirmer {
 	w := &Confirmer{claimed: claimed}
-	w.may.reset(d, r, &Write{Role: role, Subject: subject, Strict: true})
+	w.may.reset(d, r, &Write{Role: role, Subject: subject})
 	return w
 }
 

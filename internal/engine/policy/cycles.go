@@ -64,7 +64,7 @@ func (c *Checker) candidates(t *tree, cycle []string) []string {
 	unwritten := slices.DeleteFunc(slices.Clone(cycle), func(entity string) bool {
 		return t.written[entity] != "" || !c.mayClearLink(t.component(entity))
 	})
-	if len(unwritten) > 0 && c.write.KeepsLaterLinks {
+	if len(unwritten) > 0 && !c.write.Old.BreaksLaterLinks() {
 		return unwritten
 	}
 	return cycle

@@ -25,7 +25,7 @@ func (a *permissions) follows(entity string) bool {
 // mayOnlyMove reports whether the writer may do no more than move the entities of an author. The caller has
 // checked that it may write them at all.
 func (a *permissions) mayOnlyMove(author document.Author) bool {
-	return a.strictRoles && !a.inScope(a.role.Change, author)
+	return !a.old.HasLooseRoles() && !a.inScope(a.role.Change, author)
 }
 
 // beyondMoving returns the fields by which an entry would do more than move its entity, and the fields that make no

@@ -17,7 +17,7 @@ func (a *permissions) isLocked(entity string) bool {
 		if lock.Covers != nil && a.isSet(lock, patch.EntityIn(a.value(entity, lock.Covers))) {
 			return true
 		}
-		protectsOwnEntity := lock.Covers == nil || a.strictRoles
+		protectsOwnEntity := lock.Covers == nil || !a.old.HasLooseRoles()
 		if protectsOwnEntity && a.isSet(lock, entity) {
 			return true
 		}

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/old"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/wire"
@@ -16,9 +17,7 @@ type permissions struct {
 	locks   []rules.Lock // the locks that bind the role
 	subject string       // the writer
 
-	// strictRoles means that a lock also covers the entity that has it, and that an entity which follows the writer's may
-	// only be moved. It is off only in earlier editions.
-	strictRoles bool
+	old old.Edition
 	// editsLostState means that the write changes components which the room has lost. A field that the document lacks may
 	// then have had any value.
 	editsLostState bool
@@ -34,7 +33,7 @@ func (a *permissions) reset(d *document.Document, r *rules.Logged, w *Write) {
 		rules:          r,
 		role:           w.Role,
 		subject:        w.Subject,
-		strictRoles:    w.Strict,
+		old:            w.Old,
 		editsLostState: w.Kind == EditOfLost,
 		keyBuffer:      a.keyBuffer,
 	}
@@ -103,7 +102,7 @@ func (a *permissions) forbidsDeletion(entity string, c *document.Component) stri
 // forbidsChange checks a write to a singleton, or to an entity that exists. c is nil if the write adds the component.
 func (a *permissions) forbidsChange(key []byte, c *document.Component) string {
 	entity, author := a.entity(key, c)
-	canBeMove := c != nil || !a.strictRoles // adding a component is more than a move
+	canBeMove := c != nil || a.old.HasLooseRoles() // adding a component is more than a move
 	switch {
 	case !a.role.Writes(key):
 		return rules.ByRole

@@ -52,7 +52,7 @@ func TestArrowMayBeMovedOnlyWhileItsShapeIsUnlocked(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := &Write{Document: enginetest.Patches(t, move), Presence: new(wire.List), Role: set.Role("student"), Subject: "bob", Sanitize: true, Strict: true}
+		w := &Write{Document: enginetest.Patches(t, move), Presence: new(wire.List), Role: set.Role("student"), Subject: "bob", Sanitize: true}
 		enginetest.Compare(t, "locked: "+locked, string(new(Checker).Check(document.Open(room), set, w).Document.Raw), "["+left+"]")
 	}
 }

@@ -153,7 +153,7 @@ func (r *roleCheck) mayDeleteMissing(key []byte, entity string, author document.
 	if !r.may.role.Writes(key) || !r.may.inScope(r.may.role.Delete, author) {
 		return false
 	}
-	if !r.may.strictRoles {
+	if r.may.old.HasLooseRoles() {
 		return true
 	}
 	return !r.rejectedDeletes[entity] && !r.may.isLocked(entity)

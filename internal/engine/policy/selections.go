@@ -15,7 +15,7 @@ type Selector struct{ may permissions }
 
 // NewSelector returns the selector for a subject in a role. r may be nil if the role is [rules.Reader].
 func NewSelector(d *document.Document, r *rules.Logged, role *rules.Role, subject string) (s Selector) {
-	s.may.reset(d, r, &Write{Role: role, Subject: subject, Strict: true})
+	s.may.reset(d, r, &Write{Role: role, Subject: subject})
 	return s
 }
 

@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/old"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/wire"
 )
@@ -39,17 +40,13 @@ type Write struct {
 	Present PresenceKeys
 	// Sanitize asks for patches without the violations. Otherwise violations are only reported.
 	Sanitize bool
-	// KeepsLaterLinks breaks a cycle at the write's own link if that is older than the room's links, and otherwise at a link
-	// that the write does not name, if it can. Earlier editions lack it.
-	KeepsLaterLinks bool
-	// Strict means that a lock covers its own entity, and that following a shape gives only the right to move
-	// an arrow. Earlier editions lack it.
-	Strict bool
+	Old      old.Edition
 }
 
 // breaksOwnLink reports whether a cycle is broken at the write's own link, because that link is older than the room's.
+// Otherwise it is broken at a link that the write does not name, if it can be.
 func (w *Write) breaksOwnLink() bool {
-	return w.KeepsLaterLinks && (w.Kind == Resent || w.Kind == Recovered || w.Kind == Revert)
+	return !w.Old.BreaksLaterLinks() && (w.Kind == Resent || w.Kind == Recovered || w.Kind == Revert)
 }
 
 // PresenceKeys is the presence keys that a room's clients have created.

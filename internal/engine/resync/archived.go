@@ -10,8 +10,8 @@ import (
 // MergeArchived splits a lost state of the room like the answer of a client that has seen it. It returns nil if the
 // room has been restored or deleted since. removals has deletions to apply before Lost, in the same change: no
 // patch can remove a single field, so such a component is deleted and created again.
-func MergeArchived(d, lost *document.Document, earlier *Earlier) (m *Merge, removals wire.ComponentPatches) {
-	m = newMerge(d, &Pending{Saw: lost.Timestamp()}, Sender{Literal: true, Earlier: earlier})
+func MergeArchived(d, lost *document.Document, old *OldSender) (m *Merge, removals wire.ComponentPatches) {
+	m = newMerge(d, &Pending{Saw: lost.Timestamp()}, Sender{IsRoomState: true, Old: old})
 	if m.rank.superseded {
 		return nil, nil
 	}

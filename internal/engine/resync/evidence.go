@@ -35,7 +35,7 @@ type evidence struct {
 
 // agree notes that the answer has the value that the room wrote at timestamp.
 func (e *evidence) agree(key, field []byte, timestamp int64) {
-	if !e.from.Literal && e.own.has(key, field) { // an edit says nothing about the lost state
+	if !e.from.IsRoomState && e.own.has(key, field) { // an edit says nothing about the lost state
 		return
 	}
 	if e.from.MayConfirm != nil {
@@ -45,7 +45,7 @@ func (e *evidence) agree(key, field []byte, timestamp int64) {
 	if len(e.same) <= maxSame {
 		e.same = append(e.same, uint32(patch.Hash(key, field)))
 	}
-	if !e.from.Literal && !e.isNew {
+	if !e.from.IsRoomState && !e.isNew {
 		e.isNew = !e.rank.isSettled(key, field, timestamp)
 	}
 }
@@ -85,7 +85,7 @@ func (e *evidence) record(lost wire.ComponentPatches, wrote bool) {
 	if wrote {
 		fill.At = d.Timestamp()
 	}
-	if wrote && !e.from.Literal && d.Len() > e.added.From {
+	if wrote && !e.from.IsRoomState && d.Len() > e.added.From {
 		fill.Added = e.added
 		fill.Added.To = d.Len()
 	}
@@ -99,7 +99,7 @@ func bounded(hashes []uint32) []uint32 { return hashes[:min(len(hashes), maxSame
 // unsupplied returns hashes of the fields and components whose lost state another client may yet supply: the room has
 // refused this client's values, or the client has overwritten them. lost must have been committed.
 func (e *evidence) unsupplied(lost wire.ComponentPatches) (hashes []uint32) {
-	if e.from.Literal {
+	if e.from.IsRoomState {
 		return nil
 	}
 	for hash := range e.own {

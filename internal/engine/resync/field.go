@@ -66,7 +66,7 @@ func (m *Merge) factsOf(c *document.Component, p *wire.ComponentPatch, field wir
 		return f
 	}
 	f.roomIsLater = m.rank.roomWins(p.Key, field.Name, at)
-	if m.from.Literal {
+	if m.from.IsRoomState {
 		return f
 	}
 	isData := !patch.IsExists(field) && !patch.IsVersion(field)
@@ -105,7 +105,7 @@ func (m *Merge) mergeFields(c *document.Component, p *wire.ComponentPatch) {
 		case ignored:
 		}
 	}
-	if !m.from.Literal && document.Migrates(m.doc, c, lost) {
+	if !m.from.IsRoomState && document.Migrates(m.doc, c, lost) {
 		lost = append(lost, equal...) // other clients show these values as migrated from the old version
 	}
 	if diverged.whole || diverged.fields != nil || edits != nil || c.WrittenAfter(m.rank.since) {

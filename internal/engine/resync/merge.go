@@ -40,19 +40,19 @@ type Sender struct {
 	OnlyCreates bool
 	// Reclaimed has the entities that other answers have brought back, and of which the client becomes the author; see [Claimed].
 	Reclaimed document.Authors
-	// Earlier is nil, except in the editions that trust some answers.
-	Earlier *Earlier
+	// Old is nil, except in the editions that trust some answers.
+	Old *OldSender
 	// Refused names the fields that the client's node has left out of the answer, because their values break the rules.
 	Refused wire.ComponentPatches
-	// Literal treats the answer as a state that the room has had, although a client mixes its refused edits into that
-	// state. That is right for the archive's state. Earlier editions treat every answer that way.
-	Literal bool
+	// IsRoomState treats the answer as a state that the room has had, as the archive's is. A client mixes its refused edits
+	// into its answer.
+	IsRoomState bool
 }
 
 // MergeAnswer splits a client's answer. It may change the answer's entries.
 func MergeAnswer(d *document.Document, r *Pending, answer *wire.List, from Sender) *Merge {
 	m := newMerge(d, r, from)
-	if !from.Literal {
+	if !from.IsRoomState {
 		m.evidence.rewrites = m.evidence.rewritten(answer)
 	}
 	for _, p := range patch.Entries(answer) {
@@ -121,7 +121,7 @@ func (m *Merge) addComponent(p *wire.ComponentPatch) {
 	c := m.doc.Get(p.Key)
 	live := c != nil && c.IsLive()
 	deleted := c != nil && !live
-	if deleted && !m.from.Literal && !c.WrittenAfter(m.rank.since) && m.isWholeAsUpdate(p) {
+	if deleted && !m.from.IsRoomState && !c.WrittenAfter(m.rank.since) && m.isWholeAsUpdate(p) {
 		p.Exists = wire.Creates
 		p.Fields = append([]wire.Field{patch.ExistsTrue}, p.Fields...)
 	}
@@ -149,7 +149,7 @@ func (m *Merge) addComponent(p *wire.ComponentPatch) {
 func (m *Merge) replace(p *wire.ComponentPatch) (taken bool) {
 	if p.Exists != wire.Updates && m.own.has(p.Key, nil) {
 		m.Edits = append(m.Edits, *p)
-		if !m.from.Literal && p.Exists == wire.Creates { // the client was sent a deletion when the room refused this creation before
+		if !m.from.IsRoomState && p.Exists == wire.Creates { // the client was sent a deletion when the room refused this creation before
 			m.correctWhole(p.Key)
 		}
 		return true
@@ -183,10 +183,10 @@ func (m *Merge) completeSingleton(c *document.Component, p *wire.ComponentPatch)
 	edits := c.AsFields()[1:]
 	p.Fields = slices.DeleteFunc(p.Fields, func(field wire.Field) bool { return !m.doc.Value(c, field.Name).IsZero() })
 	m.Lost = append(m.Lost, wire.ComponentPatch{Key: p.Key, Exists: wire.Creates, Fields: slices.Concat(p.Fields, edits)})
-	if m.from.Earlier.exempts() && !m.from.Literal {
+	if m.from.Old.exempts() && !m.from.IsRoomState {
 		m.Kept, edits = patch.AppendUpdate(m.Kept, p.Key, edits), nil
 	}
-	if !m.from.Literal {
+	if !m.from.IsRoomState {
 		edits = append(edits, m.ownFields(p)...)
 	}
 	m.Edits = patch.AppendUpdate(m.Edits, p.Key, edits)

@@ -16,7 +16,7 @@
 //	rewritten.go which values of an answer are later work, although the room has the same values
 //	authors.go   which entities get their lost author back
 //	archived.go  the same merge, for a lost state that the archive supplies
-//	earlier.go   the trust in some answers, which only earlier editions have
+//	old.go       the trust in some answers, which only old editions have
 //
 // The package changes only a document's gaps and record. It returns patches, which the room checks and commits
 // like any other write, under the client's role.
@@ -26,6 +26,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/old"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/wire"
 )
@@ -68,14 +69,14 @@ func (r *Pending) AskedAt(timestamp int64) *Pending {
 
 // WithEdits notes the client's edits that may have no effect yet, because they build on lost state: deltas, and
 // updates to missing components. The answer will have their results. An update of a missing singleton creates the
-// singleton at once, so the answer must not repeat that update. With literal, it does; see [Sender.Literal].
-func (r *Pending) WithEdits(d *document.Document, l *wire.List, literal bool) *Pending {
+// singleton at once, so the answer must not repeat that update. In an old edition, it does.
+func (r *Pending) WithEdits(d *document.Document, l *wire.List, edition old.Edition) *Pending {
 	if r == nil {
 		return nil
 	}
 	own := slices.Clip(r.Own)
 	for _, p := range patch.Entries(l) {
-		missing := d.Live(p.Key) == nil && (literal || !patch.IsSingleton(p.Key))
+		missing := d.Live(p.Key) == nil && (edition.MixesOwnEdits() || !patch.IsSingleton(p.Key))
 		for _, f := range p.Fields {
 			if p.Exists != wire.Updates || !missing && f.Delta == nil || len(own) == maxOwn {
 				continue

@@ -47,7 +47,7 @@ func newRanking(d *document.Document, saw int64, from Sender) *ranking {
 		hidden:      map[uint32]bool{},
 	}
 	for _, earlier := range record.Fills {
-		if from.Earlier != nil { // a node of an earlier release does not read this list
+		if from.Old != nil { // a node of an earlier release does not read this list
 			earlier.Vouched = nil
 		}
 		theirs, _ := d.Gaps.Agreed(float64(earlier.Saw))

@@ -25,7 +25,7 @@ func SkipClaimed(d *document.Document, timestamp float64, now int64, underRoles 
 		return
 	}
 	if underRoles {
-		addUnverifiedGap(d, now, true)
+		addUnverifiedGap(d, now, 0)
 	} else {
 		d.AddGap(now)
 	}

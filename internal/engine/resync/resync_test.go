@@ -6,6 +6,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/old"
 	"github.com/weftsync/weft/internal/engine/patch"
 )
 
@@ -20,7 +21,7 @@ func TestMergeSplitsAnAnswer(t *testing.T) {
 	d := commit(t, document.New(), `{"a":{"_exists":true,"x":1,"y":1}}`)
 	d.AddGap(now)
 	commit(t, d, `{"a":{"y":7}}`)
-	pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, `{"b":{"z":9}}`), false)
+	pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, `{"b":{"z":9}}`), 0)
 	m := MergeAnswer(d, pending, enginetest.Patches(t, `{"a":{"x":5,"y":5},"b":{"_exists":true,"z":9}}`), Sender{})
 	enginetest.Compare(t, "lost state and edits", string(patch.Encode(patch.NonEmpty(m.Lost, m.Edits))), `[{"a":{"x":5},"b":{"_exists":true,"z":9}},{"b":{"z":9}}]`)
 	enginetest.Compare(t, "corrections", string(m.Corrections().AppendJSON(nil)), `{"a":{"y":7}}`)
@@ -28,13 +29,13 @@ func TestMergeSplitsAnAnswer(t *testing.T) {
 
 func TestAnswerDoesNotRepeatTheEditThatCreatedASingleton(t *testing.T) {
 	const edit = `{"SINGLETON/S":{"x":1}}`
-	for literal, want := range map[bool]string{false: `[]`, true: `[` + edit + `]`} {
+	for edition, want := range map[old.Edition]string{0: `[]`, 3: `[` + edit + `]`} {
 		d := commit(t, document.New(), `{"a":{"_exists":true}}`)
 		d.AddGap(now)
-		pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, edit), literal)
+		pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, edit), edition)
 		commit(t, d, `{"SINGLETON/S":{"_exists":true,"x":1}}`)
 		commit(t, d, `{"SINGLETON/S":{"x":2}}`)
-		m := MergeAnswer(d, pending, enginetest.Patches(t, edit), Sender{Literal: literal})
+		m := MergeAnswer(d, pending, enginetest.Patches(t, edit), Sender{IsRoomState: edition.MixesOwnEdits()})
 		enginetest.Compare(t, "writes", string(patch.Encode(patch.NonEmpty(m.Lost, m.Edits))), want)
 	}
 }

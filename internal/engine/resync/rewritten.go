@@ -21,7 +21,7 @@ func (e *evidence) rewritten(answer *wire.List) (hashes []uint32) {
 	upto := e.latestUnnamed(answer)
 	for _, p := range patch.Entries(answer) {
 		c := e.rank.doc.Get(p.Key)
-		if c == nil || !e.from.Earlier.provesRewrite(c) {
+		if c == nil || !e.from.Old.provesRewrite(c) {
 			continue
 		}
 		fields := p.Fields

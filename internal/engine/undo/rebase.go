@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/old"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/internal/wire"
@@ -15,11 +16,11 @@ var ErrNoPlan = errors.New("this is not the plan of a revert")
 
 // Options says how [Rebase] treats the changes after a plan.
 type Options struct {
-	Upto           int64 // the last timestamp that the plan has taken into account
-	KeepReferences bool  // break no reference that was written after Upto
-	SkipAll        bool  // the plan is for another room that had the same id
+	Upto    int64 // the last timestamp that the plan has taken into account
+	SkipAll bool  // the plan is for another room that had the same id
 	// Excess, if set, returns the entities of a result that the room will leave out because it is full.
 	Excess func(Result) map[string]bool
+	Old    old.Edition
 }
 
 // Result is a revert as a part of the document and the replacement for that part.
@@ -28,7 +29,8 @@ type Result struct {
 	Skipped  []string // the keys in which the plan was not followed, or not completely
 }
 
-// Rebase fits a plan to the current document, which it does not change. Every write after the plan is kept.
+// Rebase fits a plan to the current document, which it does not change. Every write after the plan is kept,
+// and so is the target of every reference among them.
 func Rebase(d *document.Document, plan []byte, options Options) (Result, error) {
 	m, err := patch.Parse(plan, patch.NoLimits)
 	if err != nil || len(m.Document.Patches) != 2 || len(m.Document.Patches[0]) != len(m.Document.Patches[1]) {
@@ -44,7 +46,7 @@ func Rebase(d *document.Document, plan []byte, options Options) (Result, error) 
 		c, known := d.Live(p.Key), d.Get(p.Key)
 		written, o := known != nil && known.WrittenAfter(since), outcome{key: key, from: c, to: c}
 		switch {
-		case options.SkipAll:
+		case options.SkipAll && !options.Old.HasNarrowRestores():
 			o.skips = true
 		case p.Exists == wire.Deletes:
 			if o.skips = c != nil && adopted[patch.GroupOf(key)]; !o.skips {
@@ -61,7 +63,7 @@ func Rebase(d *document.Document, plan []byte, options Options) (Result, error) 
 		}
 		outcomes[i], p.Fields = o, nil // the plan and its outcome are not both held whole
 	}
-	if d.Timestamp() > since && options.KeepReferences {
+	if d.Timestamp() > since && !options.Old.HasNarrowRestores() {
 		keepReferences(d, outcomes, removed, since)
 	}
 	result := resultOf(d, outcomes)

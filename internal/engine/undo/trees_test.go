@@ -34,7 +34,7 @@ func TestAParentAndItsPositionGoBackTogether(t *testing.T) {
 			enginetest.Compare(t, name, []error{d.Replay(change), planner.Follow(change, change.By("bob"))}, []error{nil, nil})
 		}
 		plan, skipped := planner.Plan()
-		r, err := Rebase(d, plan, Options{Upto: planner.Timestamp(), KeepReferences: true})
+		r, err := Rebase(d, plan, Options{Upto: planner.Timestamp()})
 		enginetest.Compare(t, name, err, nil)
 		revert := editAt(len(c.history)+1, "bob{}")
 		revert.Patches = document.Difference(r.From, r.To)

@@ -39,7 +39,7 @@ func TestWhatARevertOfBobKeeps(t *testing.T) {
 				}
 			}
 			plan, kept := planner.Plan()
-			r, err := Rebase(d, plan, Options{Upto: planner.Timestamp(), KeepReferences: true})
+			r, err := Rebase(d, plan, Options{Upto: planner.Timestamp()})
 			got := []any{err, string(document.Difference(r.From, r.To)), strings.Join(append(kept, r.Skipped...), "")}
 			enginetest.Compare(t, fmt.Sprint(name, ", late: ", late), got, []any{nil, "[" + c.patches + "]", c.kept})
 		}

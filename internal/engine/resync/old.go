@@ -5,49 +5,50 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/old"
 )
 
 // Editions 3 and 4 exempt an answer from its role if its timestamp is in a trusted gap. This file has what the replay of their
-// log entries needs. They trust every recent gap that the record does not list as unverified. So later editions list all
-// gaps, for a node that is rolled back.
+// log entries needs. They trust every recent gap that the record does not list as unverified. Later editions list all
+// gaps, as a node of 0.9 does.
 
 // trustWindow is how long a gap is trusted after it was recorded. A gap's end is also the time at which it was recorded.
 const trustWindow = 10 * 60 * meta.Second
 
-// Earlier describes the sender of an answer in those editions.
-type Earlier struct {
+// OldSender describes the sender of an answer in those editions.
+type OldSender struct {
 	Subject    string
 	Restricted bool // its role forbids something
 	Trusted    bool // see [Pending.Trusted]
 }
 
 // exempts reports whether the lost state is exempt from a role that binds the client's own edits. e may be nil.
-func (e *Earlier) exempts() bool { return e != nil && e.Restricted && e.Trusted }
+func (e *OldSender) exempts() bool { return e != nil && e.Restricted && e.Trusted }
 
 // provesRewrite reports whether the answer can show that a component was written again. e may be nil.
-func (e *Earlier) provesRewrite(c *document.Component) bool {
+func (e *OldSender) provesRewrite(c *document.Component) bool {
 	return e == nil || !e.Restricted || e.Trusted && c.Author() != document.NoAuthor && c.Author().Value() == e.Subject
 }
 
-// RecordClaim is [SkipClaimed] in editions 3 and 4, where the claim of an unrestricted writer makes a gap trusted. With strict,
-// as in edition 4, restricted clients cannot earn trust by widening a gap.
-func RecordClaim(d *document.Document, timestamp float64, now int64, restricted, strict bool) {
+// RecordOldClaim is [SkipClaimed] in editions 3 and 4, where the claim of an unrestricted writer makes a gap trusted. In edition 4,
+// restricted clients cannot earn trust by widening a gap.
+func RecordOldClaim(d *document.Document, timestamp float64, now int64, restricted bool, edition old.Edition) {
 	if !restricted {
 		SkipClaimed(d, timestamp, now, false)
-		if !strict || provesLoss(d, timestamp) {
+		if edition.HasLooseTrust() || provesLoss(d, timestamp) {
 			verify(d, timestamp, now)
 		}
 		return
 	}
 	hidesLoss := d.SkipsAhead() && inTrustedGap(d, float64(d.Timestamp()+1), now) // an extended gap would be unverified
 	if needsGap(d, timestamp, now) && !hidesLoss {
-		addUnverifiedGap(d, now, strict)
+		addUnverifiedGap(d, now, edition)
 	}
 }
 
-func addUnverifiedGap(d *document.Document, now int64, strict bool) {
+func addUnverifiedGap(d *document.Document, now int64, edition old.Edition) {
 	u := unverifiedIn(d.Record())
-	if d.SkipsAhead() && strict {
+	if d.SkipsAhead() && !edition.HasLooseTrust() {
 		u.extendedFrom = d.Next()
 	}
 	d.AddGap(now)

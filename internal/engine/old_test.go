@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/old"
 	"github.com/weftsync/weft/internal/engine/request"
 )
 
@@ -52,10 +53,10 @@ func TestClaimedTimestampsAreNotTrusted(t *testing.T) {
 			return 5
 		},
 	} {
-		for _, e := range []edition{withRules, withStrictTrust} {
+		for _, e := range []old.Edition{3, 4} {
 			s := classroom(t)
-			s.handsOver, s.limits.edition = true, e
-			if got := s.trusts(prepare(s)); got != (e == withRules) {
+			s.handsOver, s.limits.old = true, e
+			if got := s.trusts(prepare(s)); got != (e == 3) {
 				t.Errorf("%s: in edition %d, trusted is %v", name, e, got)
 			}
 		}
@@ -71,7 +72,7 @@ func TestFourthEditionTrustsARealLossAfterManyClaims(t *testing.T) {
 		},
 	} {
 		s := classroom(t)
-		s.limits.edition = withStrictTrust
+		s.limits.old = 4
 		s.opensGaps(meta.MaxGaps + 3)
 		saw := s.state.doc.Timestamp() + 1
 		if lose(s, saw); !s.trusts(saw) {
@@ -85,7 +86,7 @@ func TestNoGapIsTrustedWithoutALoss(t *testing.T) {
 	for seed := range uint64(10) {
 		d, s := enginetest.Seeded(seed, 3000), classroom(t)
 		for issued := []int64{1}; !d.Over(); issued = append(issued, s.state.doc.Timestamp()) {
-			s.limits.edition = enginetest.Pick(d, withStrictTrust, withRolesInResyncs)
+			s.limits.old = enginetest.Pick[old.Edition](d, 4, 5)
 			earlier := issued[max(0, len(issued)-1-d.Roll(30))]
 			switch s.now += int64(d.Roll(3)) * meta.Second; d.Roll(6) {
 			case 0:
@@ -121,12 +122,12 @@ func TestOnlyEarlierEditionsExemptAnAnswerAfterALoss(t *testing.T) {
 		"the teacher's word":      {before: func(s *scenario) { s.reconnectAs("eve", "student", 9, ``); s.reconnectAs("ada", "teacher", 4, ``) }, exempt: true},
 		"a copy of a sound board": {before: func(s *scenario) { s.switchToCopy() }},
 	} {
-		for _, e := range []edition{withStrictTrust, withRolesInResyncs} {
+		for _, e := range []old.Edition{4, 5} {
 			t.Run(fmt.Sprint(name, " in edition ", e), func(t *testing.T) {
 				s := classroom(t)
 				s.handsOver = true
-				s.limits.edition = e
-				exempt := c.exempt && e < withRolesInResyncs
+				s.limits.old = e
+				exempt := c.exempt && e < 5
 				c.before(s)
 				s.reconnectAs("bob", "student", 5, c.offline)
 				s.wantSent("bob", `"resync"`)
@@ -165,7 +166,7 @@ func TestRollbackTrustsNoGapOfALaterEdition(t *testing.T) {
 		s := classroom(t)
 		s.handsOver = true
 		change(s)
-		s.limits.edition = withStrictTrust
+		s.limits.old = 4
 		if s.trusts(5) {
 			t.Errorf("the student is trusted after %s", name)
 		}
