@@ -17,15 +17,15 @@ import (
 // is measured once the retry rate is steady.
 const (
 	herdClients = 1000
-	herdFrom    = 12 * time.Second // all retry 7.5 and 15.5 seconds after the first attempt
-	herdUntil   = 42 * time.Second
+	quickTries  = 5 // of each client; its later ones are at least 8 seconds apart
+	herdPeriod  = 30 * time.Second
 	herdPerSec  = 120 // limit for a server or the application behind it
 )
 
 // herdStats holds a herd's totals since it started.
 type herdStats struct {
-	Tried, Opened int
-	Seconds       float64
+	Tried, Opened, Closed int
+	Seconds               float64
 }
 
 // measureHerd starts a herd and returns count's increase per second in the steady state.
@@ -33,15 +33,15 @@ func measureHerd(t *testing.T, url string, count func() float64) (perSecond floa
 	t.Helper()
 	herd := startClients(t, 2*time.Minute, "../node/herd.mjs", "WEFT_URL="+url, fmt.Sprint("HERD_CLIENTS=", herdClients))
 	var began, ended herdStats
-	at := func(when time.Duration, s *herdStats) float64 {
+	at := func(s *herdStats, reached func() bool) float64 {
 		poll.Within(t, 2*time.Minute, "the herd to go on trying", func() bool {
 			herd.stats(t, s)
-			return s.Seconds >= when.Seconds()
+			return reached()
 		})
 		return count()
 	}
-	before := at(herdFrom, &began)
-	after := at(herdUntil, &ended)
+	before := at(&began, func() bool { return began.Closed >= quickTries*herdClients })
+	after := at(&ended, func() bool { return ended.Seconds >= began.Seconds+herdPeriod.Seconds() })
 	herd.stats(t, &ended) // the period must include all that was counted, however long counting took
 	if ended.Opened > 0 {
 		t.Errorf("%d sockets opened for a token that has expired", ended.Opened)

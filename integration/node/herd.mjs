@@ -2,7 +2,7 @@
 // reads one command per line on standard input:
 //
 //   stats   print a line of JSON, then echo the command: tried (connection attempts),
-//           opened (successful attempts), seconds (since all had tried once)
+//           opened (successful attempts), closed (attempts that have ended), seconds (since all had tried once)
 //
 // It exits when standard input closes. WEFT_URL is the URL to connect to; HERD_CLIENTS is the number of
 // clients.
@@ -16,7 +16,7 @@ import { WebSocket as NodeWebSocket } from 'ws'
 const secret = 'integration-secret-of-enough-bytes-for-hs256'
 const tabs = Number(process.env.HERD_CLIENTS)
 let began = Infinity // when all had tried once
-const count = { tried: 0, opened: 0 }
+const count = { tried: 0, opened: 0, closed: 0 }
 
 // Node 20 has no WebSocket of its own.
 globalThis.WebSocket = class extends NodeWebSocket {
@@ -24,6 +24,7 @@ globalThis.WebSocket = class extends NodeWebSocket {
     super(url)
     if (++count.tried === tabs) began = performance.now()
     this.on('open', () => count.opened++)
+    this.on('close', () => count.closed++)
   }
 }
 console.warn = () => {} // the client warns on every failure
