@@ -36,7 +36,7 @@ type admitter struct {
 	grace      time.Duration
 	maxPending int // bytes
 	log        *slog.Logger
-	refusals   *refusalLog
+	refusals   *refusalLedger
 	rules      *rules.Rules // those of the rooms; may be nil
 	load       *overload.Gauge
 }
@@ -44,7 +44,7 @@ type admitter struct {
 func newAdmitter(c *Config) *admitter {
 	host, _ := driver.HostOf(c.Rooms)
 	load := cmp.Or(host.Load, new(overload.Gauge))
-	return &admitter{c.Rooms, c.Authorizer, c.TokenGrace, c.MaxMessageBytes, c.Logger, &refusalLog{log: c.Logger, journal: c.Journal}, host.Rules, load}
+	return &admitter{c.Rooms, c.Authorizer, c.TokenGrace, c.MaxMessageBytes, c.Logger, newRefusalLedger(c), host.Rules, load}
 }
 
 // client is the socket-independent half of a connection: it is authorized, joins its room, and

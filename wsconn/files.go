@@ -205,7 +205,7 @@ func (x fileRequest) report(err error) filehttp.Refusal {
 
 // rejectPage refuses the page for a reason that sockets share.
 func (x fileRequest) rejectPage(no *refusal) {
-	x.server.admitter.refusals.note(no, x.admission)
+	x.server.admitter.refusals.logOnly(recordOf(no, x.admission))
 	x.refuse(no.shown())
 }
 

@@ -38,7 +38,7 @@ func (c *conn) confirmProgress(now int64) {
 
 // refuseModule is [Server.refuse] by a close frame, which has the same label and text as the HTTP response.
 func (s *Server) refuseModule(w http.ResponseWriter, r *http.Request, no *refusal, t admission) {
-	s.noteRefusal(no, t)
+	s.admitter.refusals.add(recordOf(no, t))
 	nc, _, _, err := upgraderFor(r, refusalLinger).Upgrade(plainHandshake(r), w)
 	if nc == nil {
 		return

@@ -22,12 +22,10 @@ func (s *Server) ping() {
 		select {
 		case <-s.idle:
 			s.admitter.refusals.flush(true)
-			s.refused.flush(true)
 			return
 		case <-tick.C:
 		}
 		s.admitter.refusals.flush(false)
-		s.refused.flush(false)
 		s.evictIdleAccounts()
 		open = open[:0]
 		s.mu.Lock()

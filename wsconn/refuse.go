@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/filehttp"
@@ -34,6 +33,9 @@ const (
 	authorizerDown                      // the authorizer failed, or took too long
 	refusalReasons
 )
+
+// isServersFault reports whether refusals for this reason need an operator.
+func (r refusalReason) isServersFault() bool { return r == overloaded || r == authorizerDown }
 
 // refusalTable gives each reason's name (used as a metric label and in the Weft-Reason header), its
 // HTTP status, and the seconds after which a retry may succeed. 0 means waiting will not help.
@@ -153,16 +155,9 @@ func refusalForCloser(why protocol.Close, err error) *refusal {
 	return no
 }
 
-func (s *Server) noteRefusal(no *refusal, t admission) {
-	s.metrics.refusals[no.reason].Inc()
-	s.admitter.refusals.note(no, t)
-	s.refused.note(no, t)
-	s.recent.note(no, t, time.Now())
-}
-
 // refuse answers a request that is not upgraded.
 func (s *Server) refuse(w http.ResponseWriter, no *refusal, t admission) {
-	s.noteRefusal(no, t)
+	s.admitter.refusals.add(recordOf(no, t))
 	w.Header().Set("Connection", "close") // frames sent with the request must not be read as another request
 	writeRefusal(w, no.shown())
 	// Flush before the request counts as answered, since shutdown waits no longer than that.

@@ -38,7 +38,7 @@ func (n *renewal) authorize(r room.TokenRefresh) (room.Grant, error) {
 	stop()
 	no := refusalFor(err)
 	if no != nil {
-		c.refusals.note(no, refresh)
+		c.refusals.logOnly(recordOf(no, refresh))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

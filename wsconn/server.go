@@ -145,8 +145,6 @@ type Server struct {
 	largeWrites *flow.Semaphore // see writeWithSlot
 	deflater    *deflater
 	admitter    *admitter
-	refused     refusalNotices
-	recent      recentRefusals
 	arrivals    *rate.Limiter // nil: no limit
 	proxies     []netip.Prefix
 	allowances  [accountKinds]allowance
@@ -199,7 +197,6 @@ func NewServer(c Config) (*Server, error) {
 	s.admitter = newAdmitter(&s.config)
 	s.fileFailures.Interval = time.Second
 	s.load = s.admitter.load
-	s.refused.notify = c.OnRefused
 	s.discardLimiter = rate.NewLimiter(discardRate, discardRate)
 	if c.AcceptRate > 0 {
 		s.arrivals = rate.NewLimiter(rate.Limit(c.AcceptRate), c.AcceptRate)
@@ -211,6 +208,7 @@ func NewServer(c Config) (*Server, error) {
 	if s.metrics, err = newMetrics(c.Registerer, s.remaining, s.load); err != nil {
 		return nil, err
 	}
+	s.admitter.refusals.counters = s.metrics.refusals
 	if err := registerMemory(c.Registerer, c.Budget); err != nil {
 		return nil, err
 	}

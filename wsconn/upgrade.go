@@ -145,13 +145,13 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request, t admission, fr
 	}
 	if no == nil && err != nil && !errors.Is(err, ErrConnectionClosed) { // a closed connection already has its reason
 		why := closeFor(err)
-		s.admitter.refusals.noteClosed(why.Reason, err, t)
+		s.admitter.refusals.logOnly(recordOfClose(why.Reason, err, t))
 		c.Close(why)
 	}
 	if no == nil {
 		joined := err == nil
 		if err = s.upgrade(w, r, c, t); err == nil && joined {
-			s.recent.admitted(time.Now())
+			s.admitter.refusals.admitted()
 			s.metrics.joins.Observe(time.Since(receivedAt).Seconds())
 		}
 	}
