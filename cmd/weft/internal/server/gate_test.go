@@ -170,7 +170,7 @@ func TestAddressWithMostRequestsIsEvictedFirst(t *testing.T) {
 	ask := func(from string) (*remoteConn, bool) {
 		conn := &remoteConn{from: from}
 		c := g.track(t.Context(), conn).Value(callerKey{}).(*caller)
-		phaseHeaderRead := !g.markActive(c) || g.evictFor(c)
+		phaseHeaderRead := !g.markActive(c) || g.evictActiveFor(c)
 		if !phaseHeaderRead {
 			g.onStateChange(conn, http.StateClosed)
 		}

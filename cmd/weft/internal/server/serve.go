@@ -1,7 +1,7 @@
 // Package server is `weft serve`: a node of package assembly, and all that belongs to the whole process. serve.go starts
 // and stops the parts, in order:
 //
-//   - listener.go, gate.go, transfers.go, headerlines.go: the HTTP ports and their limits
+//   - listener.go, gate.go, gatesize.go, guard.go, transfers.go, headerlines.go: the HTTP ports and their limits
 //   - admin.go, api.go, hosts.go: profiles and the HTTP API, and who may use them
 //   - auth.go: the authorizer of clients
 //   - node.go, archive.go: the node and its archive, from the settings
