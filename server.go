@@ -27,15 +27,8 @@ type Server struct {
 	closed  error
 }
 
-// Rooms lets a backend read and change any room, whichever node has it.
-type Rooms interface {
-	room.Host
-	room.Guarder
-	room.Eraser
-	room.Moderator
-	room.Restorer
-	room.Historian
-}
+// Rooms lets a backend read and change any room, whichever node has it. [room.Host] lists its methods.
+type Rooms = room.Host
 
 // Open starts a server, which runs until [Server.Close]. ctx applies only to the start, which waits up to a minute for Redis
 // and an archive. A config that cannot work gives a [*room.ConfigError] that names the field.
@@ -129,7 +122,7 @@ func isClosed(c <-chan struct{}) bool {
 }
 
 // Rooms returns the rooms.
-func (s *Server) Rooms() Rooms { return s.node.Host().(Rooms) }
+func (s *Server) Rooms() Rooms { return s.node.Host() }
 
 // Close stops the server without losing an edit. /readyz turns 503, the rooms go to the other nodes, the sockets close a few
 // at a time so that their pages reconnect elsewhere, and the rooms are saved. Keep the listeners and the storage open until

@@ -216,8 +216,8 @@ func TestBoardThatIsGoneIsDropped(t *testing.T) {
 				_, has := alone.Existing("board")
 				return !has
 			}
-			one, _ := a.Rooms().(room.Archiver).ArchiveStatus()
-			other, _ := b.Rooms().(room.Archiver).ArchiveStatus()
+			one, _ := a.Rooms().ArchiveStatus()
+			other, _ := b.Rooms().ArchiveStatus()
 			return one.Cooled+other.Cooled > 0
 		})
 		must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {

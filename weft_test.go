@@ -223,8 +223,8 @@ func TestBoardIsRemovedForGood(t *testing.T) {
 			if alone, ok := a.Rooms().(*room.Manager); ok {
 				return len(alone.RoomIDs()) == 0
 			}
-			one, _ := a.Rooms().(room.Archiver).ArchiveStatus()
-			other, _ := b.Rooms().(room.Archiver).ArchiveStatus()
+			one, _ := a.Rooms().ArchiveStatus()
+			other, _ := b.Rooms().ArchiveStatus()
 			return one.Cooled+other.Cooled > 0
 		})
 		must(t, errors.Join(a.Close(t.Context()), b.Close(t.Context())))
@@ -387,7 +387,7 @@ func TestDownloadsFromAColdRoomDoNotReadItsDocument(t *testing.T) {
 	call(server, http.MethodPut, "/?roomId=board&file=photo&clientId=c", "pixels")
 	must(t, server.Rooms().Ban(t.Context(), "board", "early", time.Hour, ""))
 	poll.Until(t, "the room to go cold", func() bool {
-		status, _ := server.Rooms().(room.Archiver).ArchiveStatus()
+		status, _ := server.Rooms().ArchiveStatus()
 		return status.Cooled > 0
 	})
 	documentReads.Store(0)

@@ -27,11 +27,6 @@ import (
 	"github.com/weftsync/weft/store/archive"
 )
 
-var (
-	_ room.Archiver = (*Node)(nil)
-	_ room.Eraser   = (*Node)(nil)
-)
-
 // attach makes sure that the archive and Redis belong together, and marks the archive as in use.
 func (n *Node) attach(ctx context.Context) error {
 	c := &n.config
@@ -69,7 +64,7 @@ func UsesArchive(ctx context.Context, o *redis.UniversalOptions, prefix string) 
 	return id != "", err
 }
 
-// ArchiveStatus implements [room.Archiver].
+// ArchiveStatus implements [room.Host].
 func (n *Node) ArchiveStatus() (room.ArchiveStatus, bool) {
 	if a := n.current.Load().archiver; a != nil {
 		return a.Status(), true
@@ -183,11 +178,11 @@ func (n *Node) awaitArchived(ctx context.Context, id string, timestamp int64, re
 	})
 }
 
-// Erase implements [room.Eraser]. It removes the content from Redis and from [Config.Storage].
+// Erase implements [room.Host]. It removes the content from Redis and from [Config.Storage].
 func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
 	a := n.current.Load().archiver
 	rejected := a.WatchRejections(ctx, id)
-	info, err := n.host().Erase(context.WithValue(ctx, erasureKey{}, true), id, closedFor, request.Guard(g))
+	info, err := n.Driver().Erase(context.WithValue(ctx, erasureKey{}, true), id, closedFor, request.Guard(g))
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func (n *Node) reconcileArchive(ctx context.Context, onWait func(error)) error {
 	// This incarnation has no archive, so it writes nothing there. It has no clients either.
 	merger := &Node{config: *c, clients: n.clients, outlines: newOutlines()}
 	merger.config.Storage, merger.config.archive, merger.config.NodeName = nil, nil, c.NodeName+"-merging"
-	i, err := startIncarnation(ctx, &merger.config, n.clients, &merger.stats, room.NodeActive, onWait)
+	i, err := startIncarnation(ctx, &merger.config, n.clients, &merger.stats, driver.NodeActive, onWait)
 	if errors.Is(err, ErrUnfit) {
 		return nil // another node has finished meanwhile, or the next incarnation is refused too
 	} else if err != nil {

@@ -165,10 +165,10 @@ func TestDeletionsAndBansDoNotWaitForSpace(t *testing.T) {
 func TestBanCountsForFilesAfterItsRoomHasGoneColdEarly(t *testing.T) {
 	s, ctx := newTestBackends(t), t.Context()
 	n := s.node("a", idlesQuickly)
-	_, err := n.host().Standing(ctx, "r") // which caches the outline
+	_, err := n.Driver().Standing(ctx, "r") // which caches the outline
 	check(t, errors.Join(err, n.Ban(ctx, "r", "troll", time.Hour, "")))
 	s.awaitCold("r")
-	if standing, err := n.host().Standing(ctx, "r"); err != nil || len(standing.Bans) != 1 {
+	if standing, err := n.Driver().Standing(ctx, "r"); err != nil || len(standing.Bans) != 1 {
 		t.Errorf("the bans are %+v, %v", standing.Bans, err)
 	}
 }

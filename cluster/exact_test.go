@@ -29,18 +29,12 @@ var (
 	exactRounds = flag.Int("rounds", 1, "how often TestEveryMomentIsExact has each of its events")
 )
 
-type historySource interface {
-	room.Host
-	room.Historian
-	room.Archiver
-}
-
 // editRecorder edits the room "room", and remembers what it has looked like.
 type editRecorder struct {
 	t       *testing.T
 	rand    *rand.Rand // belongs to the test's goroutine
 	archive *archive.Archive
-	hosts   []historySource
+	hosts   []room.Host
 
 	mu   sync.Mutex
 	seen map[int64]*observation
@@ -109,7 +103,7 @@ func TestEveryMomentIsExact(t *testing.T) {
 						i = 1
 					}
 					crash(node(i))
-					c.hosts = []historySource{c.hosts[1-i]}
+					c.hosts = []room.Host{c.hosts[1-i]}
 					c.read()
 				})
 				start()
@@ -131,7 +125,7 @@ func TestEveryMomentIsExact(t *testing.T) {
 			storage, err := a.Single(t.Context(), archive.SingleConfig{})
 			check(t, err)
 			m := room.NewManager(room.Config{Storage: storage, SaveInterval: 20 * time.Millisecond})
-			c.hosts = []historySource{m}
+			c.hosts = []room.Host{m}
 			return func(ctx context.Context) { _, _ = m.CloseAll(ctx, protocol.CloseRestart), storage.Close(ctx) }
 		}
 		stop := start()
@@ -162,7 +156,7 @@ func (c *editRecorder) play(events map[string]func()) {
 		c.edit(func() {
 			all := c.timestamps()
 			at := all[c.rand.IntN(len(all))]
-			c.retry("a restore", func(h historySource) error {
+			c.retry("a restore", func(h room.Host) error {
 				past, _ := h.History()
 				_, err := past.Restore(ctx, "room", history.Restore{At: history.Timestamp(at)})
 				c.mu.Lock()
@@ -176,14 +170,14 @@ func (c *editRecorder) play(events map[string]func()) {
 	}
 	events["the room is deleted"] = func() {
 		c.edit(func() {
-			c.retry("a deletion", func(h historySource) error {
+			c.retry("a deletion", func(h room.Host) error {
 				if err := h.Delete(ctx, "room", 0); !errors.Is(err, room.ErrNoRoom) {
 					return err
 				}
 				return nil
 			})
 		})
-		c.retry("a new room", func(h historySource) error {
+		c.retry("a new room", func(h room.Host) error {
 			if _, err := h.Create(ctx, "room", first); !errors.Is(err, room.ErrExists) {
 				return err
 			}
@@ -233,7 +227,7 @@ func textOf(s *room.Snapshot) string {
 }
 
 // retry calls do with any host until it succeeds, since the hosts may still be recovering.
-func (c *editRecorder) retry(what string, do func(historySource) error) {
+func (c *editRecorder) retry(what string, do func(room.Host) error) {
 	c.t.Helper()
 	poll.Until(c.t, what, func() bool {
 		err := do(c.hosts[testrand.N(len(c.hosts))])
@@ -246,11 +240,11 @@ func (c *editRecorder) retry(what string, do func(historySource) error) {
 
 // read records the document, and returns its timestamp.
 func (c *editRecorder) read() (timestamp int64) {
-	c.retry("the document", func(h historySource) (err error) { timestamp, err = c.record(c.t.Context(), h); return err })
+	c.retry("the document", func(h room.Host) (err error) { timestamp, err = c.record(c.t.Context(), h); return err })
 	return timestamp
 }
 
-func (c *editRecorder) record(ctx context.Context, h historySource) (int64, error) {
+func (c *editRecorder) record(ctx context.Context, h room.Host) (int64, error) {
 	s, err := h.Document(ctx, "room")
 	if err != nil {
 		return 0, err
@@ -267,7 +261,7 @@ func (c *editRecorder) record(ctx context.Context, h historySource) (int64, erro
 }
 
 func (c *editRecorder) moment(at int64) (s *room.Snapshot) {
-	c.retry("the history", func(h historySource) error {
+	c.retry("the history", func(h room.Host) error {
 		past, err := h.History()
 		if err == nil {
 			s, err = past.Document(c.t.Context(), "room", history.Timestamp(at))
@@ -321,7 +315,7 @@ func (c *editRecorder) edit(event func()) {
 }
 
 // visit edits until the session ends. Any call may fail, since the host may be dead.
-func (c *editRecorder) visit(ctx context.Context, h historySource, client string, r *rand.Rand, pause <-chan time.Time) {
+func (c *editRecorder) visit(ctx context.Context, h room.Host, client string, r *rand.Rand, pause <-chan time.Time) {
 	w := new(recordingClient)
 	session, err := h.Connect(ctx, "room", room.ConnectOptions{Client: client, Socket: w, Grant: room.Grant{Permission: room.ReadWrite}})
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/room"
 )
 
 // trouble is a sentence about a problem, with what users notice of it.
@@ -143,7 +142,7 @@ func redisFinding(effect driver.Effect, err error) driver.Finding {
 }
 
 // unowned reports the partitions whose owner is none of the living nodes.
-func unowned(owners []string, nodes []room.NodeInfo) []driver.Finding {
+func unowned(owners []string, nodes []driver.NodeInfo) []driver.Finding {
 	for _, node := range nodes {
 		owners = slices.DeleteFunc(owners, func(id string) bool { return id == node.ID })
 	}

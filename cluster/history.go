@@ -6,11 +6,8 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )
-
-var _ room.Historian = (*Node)(nil)
 
 // History implements [room.Historian], for a node whose [Config.Storage] is an archive.
 func (n *Node) History() (*history.History, error) {
@@ -33,7 +30,7 @@ func (n *Node) newHistory() *history.History {
 		}
 		return err
 	}
-	return history.New(history.Config{Record: record, Rooms: n.host(), Archive: archive, Budget: c.Budget, MaxDocumentBytes: c.Limits.MaxDocumentBytes})
+	return history.New(history.Config{Record: record, Rooms: n.Driver(), Archive: archive, Budget: c.Budget, MaxDocumentBytes: c.Limits.MaxDocumentBytes})
 }
 
 // archiveNow makes a room's owner write it to the archive, and waits for that.

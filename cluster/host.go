@@ -21,11 +21,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-var (
-	_ room.Host      = (*Node)(nil)
-	_ room.Moderator = (*Node)(nil)
-	_ room.Guarder   = (*Node)(nil)
-)
+var _ room.Host = (*Node)(nil)
 
 // Requests reach a room's owner through the log, like session messages, so an acknowledged change
 // is visible to everyone. Only rooms that no node has in memory are read from Redis.
@@ -33,11 +29,12 @@ var (
 // largeRequestBytes is the size at which a request of any kind has to wait for space in Redis.
 const largeRequestBytes = 16 << 10
 
-func (n *Node) host() driver.Host {
+// Driver implements [room.Host].
+func (n *Node) Driver() driver.Host {
 	return driver.Host{
 		Ask: n.request, Reserve: n.reserve, Resident: n.resident, Limits: n.config.Limits.Limits, Storage: n.config.archive, Salvager: salvager{n}, Rules: n.config.Rules, Journal: n.config.Journal,
 		Files: n.files(), Archive: n.archiveNow, Load: &n.stats.load, Memory: &n.stats.memory, EvictIdle: n.stats.memory.NoteShortage,
-		Requests: &n.requests, Peers: peers{n}, Findings: n.findings,
+		Requests: &n.requests, Peers: peers{n}, Findings: n.findings, Node: n, Cluster: n,
 	}
 }
 
@@ -198,58 +195,58 @@ const maxConcurrentInfos = 100
 
 // Document implements [room.Host].
 func (n *Node) Document(ctx context.Context, id string, keys ...string) (*room.Snapshot, error) {
-	return n.host().Document(ctx, id, keys)
+	return n.Driver().Document(ctx, id, keys)
 }
 
 // Write implements [room.Host]. After [ErrNoAnswer], the change may have been applied or may be
 // applied later. A write with a key is retried.
 func (n *Node) Write(ctx context.Context, id string, w room.Write) (timestamp int64, err error) {
-	return n.host().Write(ctx, id, request.Write(w))
+	return n.Driver().Write(ctx, id, request.Write(w))
 }
 
 // Say implements [room.Host].
 func (n *Node) Say(ctx context.Context, id string, event json.RawMessage) error {
-	return n.host().Say(ctx, id, event)
+	return n.Driver().Say(ctx, id, event)
 }
 
 // Create implements [room.Host].
 func (n *Node) Create(ctx context.Context, id string, s *room.Snapshot) (room.Info, error) {
-	return n.host().Create(ctx, id, s)
+	return n.Driver().Create(ctx, id, s)
 }
 
 // Delete implements [room.Host].
 func (n *Node) Delete(ctx context.Context, id string, closedFor time.Duration) error {
-	return n.host().Delete(ctx, id, closedFor)
+	return n.Driver().Delete(ctx, id, closedFor)
 }
 
-// CreateGuarded implements [room.Guarder].
+// CreateGuarded implements [room.Host].
 func (n *Node) CreateGuarded(ctx context.Context, id string, s *room.Snapshot, g room.Guard) (room.Info, error) {
-	return n.host().CreateGuarded(ctx, id, s, request.Guard(g))
+	return n.Driver().CreateGuarded(ctx, id, s, request.Guard(g))
 }
 
-// DeleteGuarded implements [room.Guarder].
+// DeleteGuarded implements [room.Host].
 func (n *Node) DeleteGuarded(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
-	return n.host().DeleteGuarded(ctx, id, closedFor, request.Guard(g))
+	return n.Driver().DeleteGuarded(ctx, id, closedFor, request.Guard(g))
 }
 
 // Ban implements [room.Host].
 func (n *Node) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
-	return n.host().Ban(ctx, id, client, d, reason)
+	return n.Driver().Ban(ctx, id, client, d, reason)
 }
 
 // Moderate implements [room.Moderator].
 func (n *Node) Moderate(ctx context.Context, id string, m room.Measure, d time.Duration) error {
-	return n.host().Moderate(ctx, id, m, d)
+	return n.Driver().Moderate(ctx, id, m, d)
 }
 
 // Measures implements [room.Moderator].
 func (n *Node) Measures(ctx context.Context, id string) ([]room.Measure, error) {
-	return n.host().Measures(ctx, id)
+	return n.Driver().Measures(ctx, id)
 }
 
 // Bans implements [room.Host].
 func (n *Node) Bans(ctx context.Context, id string) ([]room.Ban, error) {
-	return n.host().Bans(ctx, id)
+	return n.Driver().Bans(ctx, id)
 }
 
 // Flush implements [room.Host]. Everything acknowledged is already in Redis. With a [Config.Storage], Flush also waits
@@ -303,10 +300,8 @@ func (n *Node) List(ctx context.Context, o room.ListOptions) (rooms []room.Info,
 	}
 }
 
-// Restore implements [room.Restorer]. After [ErrNoAnswer], the restore may have been applied or may be
+// Restore implements [room.Host]. After [ErrNoAnswer], the restore may have been applied or may be
 // applied later. One with a key is retried.
 func (n *Node) Restore(ctx context.Context, id string, r room.Restore) (room.Restored, error) {
-	return n.host().Restore(ctx, id, request.Restore(r))
+	return n.Driver().Restore(ctx, id, request.Restore(r))
 }
-
-type driven = driver.Driven

@@ -100,7 +100,7 @@ func TestAPIWorksOnAnyNode(t *testing.T) {
 			200, `{"timestamp":1,"ignored":[{"key":"a/N","reason":"missing"`)
 		is(do(node, "GET", "/parts/entities?text=hi&fields=N.x", ""), 200, `{"timestamp":1,"items":[{"id":"a","components":{"N":{"x":1}}}],"next":null}`)
 		is(do(node, "GET", "/parts/entities?limit=1", ""), 200, `"next":"a"`)
-		if part, err := hosts[node].host().DocumentFor(t.Context(), "parts", &search.Query{IDs: search.NamesOf("b"), Limit: 1}); err != nil || part.Len() != 1 {
+		if part, err := hosts[node].Driver().DocumentFor(t.Context(), "parts", &search.Query{IDs: search.NamesOf("b"), Limit: 1}); err != nil || part.Len() != 1 {
 			t.Errorf("the owner sends %v, %v; want one component", part, err)
 		}
 	}

@@ -23,8 +23,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -65,7 +65,7 @@ func newIncarnationID(name string) string {
 // startIncarnation starts an incarnation. On return it holds a lease, has joined the gossip and, if the
 // requested state is active, contends for partitions. A node's first incarnation must also verify
 // that it belongs to this cluster, and reports to onWait until it has.
-func startIncarnation(ctx context.Context, c *Config, clients redisx.Clients, s *stats, requested room.NodeState, onWait func(error)) (_ *incarnation, err error) {
+func startIncarnation(ctx context.Context, c *Config, clients redisx.Clients, s *stats, requested driver.NodeState, onWait func(error)) (_ *incarnation, err error) {
 	i := &incarnation{
 		Env:    nodeenv.Env{ID: newIncarnationID(c.NodeName), Start: time.Now(), Keys: schema.Keys{Prefix: c.Prefix}, Clients: clients, Spans: c.Spans, Ended: make(chan error, 1)},
 		config: c, stats: s,

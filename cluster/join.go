@@ -21,7 +21,6 @@ import (
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/room"
 )
 
 // Join checks Redis, joins the cluster, and returns once the node is a member. ctx applies only to
@@ -54,7 +53,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{config: c, clients: clients, outlines: newOutlines(), stateRequests: make(chan struct{}, 1)}
-	n.driven, n.history = driver.NewDriven(n.host), n.newHistory()
+	n.history = n.newHistory()
 	if c.Registerer != nil {
 		n.initHistograms()
 	}
@@ -76,7 +75,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 			if err := n.reconcileArchive(ctx, w.report); err != nil {
 				return err
 			}
-			i, err = startIncarnation(ctx, &n.config, n.clients, &n.stats, room.NodeActive, w.report)
+			i, err = startIncarnation(ctx, &n.config, n.clients, &n.stats, driver.NodeActive, w.report)
 			return err
 		})
 	}

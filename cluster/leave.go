@@ -13,7 +13,6 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -138,7 +137,7 @@ func (i *incarnation) nobodyElseServes() bool { return !i.othersMayAnswer() && i
 // nobodyElseTakesClients reports whether the clients stay offline until a node starts. Unlike nobodyElseServes, it does not count
 // drained nodes, which take partitions as a last resort, but no sockets.
 func (i *incarnation) nobodyElseTakesClients() bool {
-	isCordoned := func(m gossip.Member) bool { return m.Incarnation != i.ID && m.Requested == room.NodeCordoned }
+	isCordoned := func(m gossip.Member) bool { return m.Incarnation != i.ID && m.Requested == driver.NodeCordoned }
 	return !i.othersMayAnswer() && !i.otherNodeRemains() && !slices.ContainsFunc(i.members(), isCordoned)
 }
 

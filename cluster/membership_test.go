@@ -17,8 +17,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -42,7 +42,7 @@ func TestForgedGossipMovesNothing(t *testing.T) {
 	port := uint16(trap.Addr().(*net.TCPAddr).Port)
 	for _, name := range []string{"a", "b", "stranger"} {
 		m := startGossipMember(t, gossip.Config{Incarnation: name + ".zzzzzzzzzzzzzzzzz", PeerPort: port, Join: []string{a.current.Load().gossip.Address().String()}})
-		if err := m.AnnounceState(room.NodeActive); err != nil {
+		if err := m.AnnounceState(driver.NodeActive); err != nil {
 			t.Fatal(err)
 		}
 	}

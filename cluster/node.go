@@ -27,7 +27,6 @@ import (
 // sessions to it no matter which node owns their rooms. Create one with [Join]. It is safe for
 // concurrent use.
 type Node struct {
-	driven
 	history *history.History // nil without an archive
 	config  Config
 	clients redisx.Clients
@@ -42,7 +41,7 @@ type Node struct {
 	leaving sync.Mutex
 	keys    sync.Mutex // one SetGossipKeys at a time
 	// see nodestate.go
-	requestedState atomic.Pointer[room.NodeState]
+	requestedState atomic.Pointer[driver.NodeState]
 	stateRequests  chan struct{}
 	left           bool
 
@@ -175,7 +174,7 @@ func (n *Node) change(ctx context.Context, it replog.Item) error {
 // Ready reports whether the node should receive new clients: it has a valid lease, is not leaving,
 // and is neither cordoned nor drained; see [Node.SetNodeState].
 func (n *Node) Ready() bool {
-	return n.ctx.Err() == nil && n.requested() == room.NodeActive && n.current.Load().Lease.Valid()
+	return n.ctx.Err() == nil && n.requested() == driver.NodeActive && n.current.Load().Lease.Valid()
 }
 
 // RedisTrouble returns the last error from Redis or the connection to it, with an explanation. It

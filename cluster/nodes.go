@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/gossip"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 func (i *incarnation) about() gossip.About {
@@ -41,9 +41,9 @@ func (c *countAnnouncer) announce() {
 
 // Nodes lists the cluster's nodes, sorted by id. The data comes from the gossip and is a few
 // seconds old.
-func (n *Node) Nodes(context.Context) ([]room.NodeInfo, error) {
+func (n *Node) Nodes(context.Context) ([]driver.NodeInfo, error) {
 	i := n.current.Load()
-	var list []room.NodeInfo
+	var list []driver.NodeInfo
 	for _, m := range i.members() {
 		if m.State == gossip.Joining {
 			continue
@@ -54,7 +54,7 @@ func (n *Node) Nodes(context.Context) ([]room.NodeInfo, error) {
 			about, sockets = i.about(), i.edge.Sessions()
 			about.Boot = boot
 		}
-		list = append(list, room.NodeInfo{
+		list = append(list, driver.NodeInfo{
 			ID: m.Incarnation, Name: m.Name, State: m.DisplayState(), Sockets: sockets, Rooms: about.Rooms,
 			Partitions: about.Partitions, Version: about.Version, StartedAt: time.UnixMicro(about.Boot).UTC(),
 		})

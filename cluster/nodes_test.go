@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room"
 )
@@ -38,7 +39,7 @@ func TestNodesKnowOfEachOther(t *testing.T) {
 			}
 			for k, info := range list {
 				name := []string{"a", "b"}[k]
-				if info.Name != name || !strings.HasPrefix(info.ID, name+".") || info.State != room.NodeActive ||
+				if info.Name != name || !strings.HasPrefix(info.ID, name+".") || info.State != driver.NodeActive ||
 					info.Version != "v1 of "+name+strings.Repeat("x", 50) || info.StartedAt.Before(began) {
 					t.Fatalf("node %d says %+v", via, info)
 				}

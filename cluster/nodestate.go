@@ -9,6 +9,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/room"
@@ -32,11 +33,11 @@ const (
 // the node has started to comply. A cordoned node keeps what it has and takes no new partitions. A
 // drained node hands over its partitions, closes its sockets gradually (see Config.DrainRate), and
 // accepts no new ones; it keeps partitions that no other node can take. Both states last until the
-// process exits. The error is [room.ErrNoNode], [room.ErrNotObeyed], a context error or a Redis
+// process exits. The error is [driver.ErrNoNode], [driver.ErrNotObeyed], a context error or a Redis
 // error.
-func (n *Node) SetNodeState(ctx context.Context, node string, s room.NodeState) (room.NodeInfo, error) {
+func (n *Node) SetNodeState(ctx context.Context, node string, s driver.NodeState) (driver.NodeInfo, error) {
 	if !s.CanBeRequested() {
-		return room.NodeInfo{}, fmt.Errorf("a node's state cannot be set to %q", s)
+		return driver.NodeInfo{}, fmt.Errorf("a node's state cannot be set to %q", s)
 	}
 	info, err := n.findNode(ctx, node)
 	if err != nil {
@@ -52,13 +53,13 @@ func (n *Node) SetNodeState(ctx context.Context, node string, s room.NodeState) 
 	defer late.Stop()
 	for {
 		info, err := n.findNode(ctx, name) // by name, as the incarnation may change
-		if err == nil && (info.State == s || info.State == room.NodeDraining && s == room.NodeDrained) {
+		if err == nil && (info.State == s || info.State == driver.NodeDraining && s == driver.NodeDrained) {
 			return info, nil
 		}
 		select {
 		case <-time.After(stateChangePollInterval):
 		case <-late.C:
-			return info, fmt.Errorf("node %q: %w", name, room.ErrNotObeyed)
+			return info, fmt.Errorf("node %q: %w", name, driver.ErrNotObeyed)
 		case <-ctx.Done():
 			return info, ctx.Err()
 		}
@@ -66,7 +67,7 @@ func (n *Node) SetNodeState(ctx context.Context, node string, s room.NodeState) 
 }
 
 // findNode returns the node with the given id, or the newest node with that name.
-func (n *Node) findNode(ctx context.Context, node string) (found room.NodeInfo, err error) {
+func (n *Node) findNode(ctx context.Context, node string) (found driver.NodeInfo, err error) {
 	list, err := n.Nodes(ctx)
 	if err != nil {
 		return found, err
@@ -80,34 +81,34 @@ func (n *Node) findNode(ctx context.Context, node string) (found room.NodeInfo, 
 		}
 	}
 	if found.ID == "" {
-		err = fmt.Errorf("node %q: %w", node, room.ErrNoNode)
+		err = fmt.Errorf("node %q: %w", node, driver.ErrNoNode)
 	}
 	return found, err
 }
 
 // State returns this node's state.
-func (n *Node) State() room.NodeState {
+func (n *Node) State() driver.NodeState {
 	if n.ctx.Err() != nil {
-		return room.NodeDraining
+		return driver.NodeDraining
 	}
 	shown := n.current.Load().gossip.AdvertisedState()
-	if requested := n.requested(); shown == room.NodeActive && requested != room.NodeActive {
+	if requested := n.requested(); shown == driver.NodeActive && requested != driver.NodeActive {
 		return requested // not gossiped yet
 	}
 	return shown
 }
 
 // requested returns the most recently requested state.
-func (n *Node) requested() room.NodeState {
+func (n *Node) requested() driver.NodeState {
 	if s := n.requestedState.Load(); s != nil {
 		return *s
 	}
-	return room.NodeActive
+	return driver.NodeActive
 }
 
 // stateLoop applies the requested state until the node leaves.
 func (n *Node) stateLoop() {
-	h := newStateChange(n.ctx, n.current.Load(), room.NodeActive)
+	h := newStateChange(n.ctx, n.current.Load(), driver.NodeActive)
 	defer func() { h.end() }()
 	for {
 		n.pollRequestedState()
@@ -127,7 +128,7 @@ func (n *Node) stateLoop() {
 // pollRequestedState reads the requested state from Redis. If the read fails, the state is unchanged.
 func (n *Node) pollRequestedState() {
 	text, err := n.clients.Control.Get(n.ctx, n.current.Load().Keys.RequestedState(n.config.NodeName)).Result()
-	if s := room.NodeState(text); err == nil && s.CanBeRequested() {
+	if s := driver.NodeState(text); err == nil && s.CanBeRequested() {
 		n.requestedState.Store(&s)
 	}
 }
@@ -135,16 +136,16 @@ func (n *Node) pollRequestedState() {
 // stateChange applies a requested state to one incarnation.
 type stateChange struct {
 	inc       *incarnation
-	requested room.NodeState
+	requested driver.NodeState
 	cancel    context.CancelFunc
 	closed    chan struct{} // closed when it has finished closing sockets
 }
 
-func newStateChange(ctx context.Context, i *incarnation, requested room.NodeState) *stateChange {
+func newStateChange(ctx context.Context, i *incarnation, requested driver.NodeState) *stateChange {
 	h := &stateChange{inc: i, requested: requested, closed: make(chan struct{})}
 	ctx, h.cancel = context.WithCancel(ctx)
 	i.restrictTo(requested)
-	if requested != room.NodeDrained {
+	if requested != driver.NodeDrained {
 		close(h.closed)
 		return h
 	}
@@ -173,14 +174,14 @@ func (h *stateChange) end() {
 // announce gossips the progress of the change.
 func (h *stateChange) announce() {
 	state := h.requested
-	if state == room.NodeDrained {
+	if state == driver.NodeDrained {
 		select {
 		case <-h.closed:
 		default:
-			state = room.NodeDraining
+			state = driver.NodeDraining
 		}
 		if h.inc.ownership.Surplus() > 0 {
-			state = room.NodeDraining
+			state = driver.NodeDraining
 		}
 	}
 	if h.inc.gossip.AdvertisedState() == state {
@@ -193,7 +194,7 @@ func (h *stateChange) announce() {
 }
 
 // restrictTo restricts the incarnation to the sockets and partitions that the state allows.
-func (i *incarnation) restrictTo(requested room.NodeState) {
-	i.edge.Refuse(requested == room.NodeDrained)
+func (i *incarnation) restrictTo(requested driver.NodeState) {
+	i.edge.Refuse(requested == driver.NodeDrained)
 	i.ownership.SetState(requested)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -27,7 +28,7 @@ func twoNodes(t *testing.T) (a, b *Node) {
 
 func partitionsOf(n *Node) int { return n.current.Load().ownership.Partitions() }
 
-func setNodeState(t *testing.T, by *Node, node string, s room.NodeState) room.NodeInfo {
+func setNodeState(t *testing.T, by *Node, node string, s driver.NodeState) driver.NodeInfo {
 	t.Helper()
 	info, err := by.SetNodeState(t.Context(), node, s)
 	if err != nil {
@@ -57,7 +58,7 @@ func TestCordonedNodeKeepsPartitionsButGainsNone(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := partitionsOf(b)
-	if info := setNodeState(t, a, "b", room.NodeCordoned); info.Name != "b" || info.State != room.NodeCordoned || b.State() != room.NodeCordoned {
+	if info := setNodeState(t, a, "b", driver.NodeCordoned); info.Name != "b" || info.State != driver.NodeCordoned || b.State() != driver.NodeCordoned {
 		t.Errorf("%+v, and b says %s", info, b.State())
 	}
 	if b.Ready() || !a.Ready() {
@@ -86,9 +87,9 @@ func TestCordonedNodeKeepsPartitionsButGainsNone(t *testing.T) {
 	id := b.current.Load().ID
 	b.current.Load().End(lease.ErrDeclaredDead)
 	poll.Until(t, "b to rejoin and a to own all partitions", func() bool {
-		return b.current.Load().ID != id && partitionsOf(a) == replog.Partitions && b.State() == room.NodeCordoned && partitionsOf(b) == 0
+		return b.current.Load().ID != id && partitionsOf(a) == replog.Partitions && b.State() == driver.NodeCordoned && partitionsOf(b) == 0
 	})
-	setNodeState(t, b, b.current.Load().ID, room.NodeActive)
+	setNodeState(t, b, b.current.Load().ID, driver.NodeActive)
 	poll.Until(t, "b to be active again", func() bool { return partitionsOf(b) > 0 && b.Ready() })
 }
 
@@ -102,13 +103,13 @@ func TestDrainedNodeHandsOverAndStaysInCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	setNodeState(t, b, a.current.Load().ID, room.NodeDrained)
+	setNodeState(t, b, a.current.Load().ID, driver.NodeDrained)
 	if c := poll.Receive(t, "the socket to close", socket.closed); c != room.CloseDrained {
 		t.Errorf("closed with %v", c)
 	}
 	poll.Until(t, "a to be drained", func() bool {
 		info, err := b.findNode(t.Context(), "a")
-		return err == nil && info.State == room.NodeDrained && partitionsOf(a) == 0 && partitionsOf(b) == replog.Partitions
+		return err == nil && info.State == driver.NodeDrained && partitionsOf(a) == 0 && partitionsOf(b) == replog.Partitions
 	})
 	if _, err := enter(t, a, "r"); !errors.Is(err, room.ErrDrained) {
 		t.Errorf("another socket gets %v", err)
@@ -116,7 +117,7 @@ func TestDrainedNodeHandsOverAndStaysInCluster(t *testing.T) {
 	if _, err := a.Info(t.Context(), "r"); err != nil { // it answers for every room
 		t.Error(err)
 	}
-	setNodeState(t, b, "a", room.NodeActive)
+	setNodeState(t, b, "a", driver.NodeActive)
 	poll.Until(t, "a to be active again", func() bool { return partitionsOf(a) > 0 })
 	if _, err := enter(t, a, "r"); err != nil {
 		t.Error(err)
@@ -130,8 +131,8 @@ func TestLastNodeKeepsTheRooms(t *testing.T) {
 	redis := clustertest.StartRealRedis(t)
 	a := startNode(t, redis, func(c *Config) { c.NodeName = "a" })
 	poll.Until(t, "a to own all partitions", func() bool { return partitionsOf(a) == replog.Partitions })
-	setNodeState(t, a, "a", room.NodeDrained)
-	poll.Until(t, "a to be drained", func() bool { return a.State() == room.NodeDrained })
+	setNodeState(t, a, "a", driver.NodeDrained)
+	poll.Until(t, "a to be drained", func() bool { return a.State() == driver.NodeDrained })
 	if _, err := a.Create(t.Context(), "r", nil); err != nil {
 		t.Error(err)
 	}
@@ -149,7 +150,7 @@ func TestLastNodeKeepsTheRooms(t *testing.T) {
 		c.NodeName, c.Join = "a", []string{b.current.Load().gossip.Address().String()}
 	})
 	poll.Until(t, "a to be active", func() bool { return partitionsOf(again) > 0 && again.Ready() })
-	if _, err := b.SetNodeState(t.Context(), "c", room.NodeDrained); !errors.Is(err, room.ErrNoNode) {
+	if _, err := b.SetNodeState(t.Context(), "c", driver.NodeDrained); !errors.Is(err, driver.ErrNoNode) {
 		t.Errorf("nobody: %v", err)
 	}
 }

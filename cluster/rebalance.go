@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/gossip"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 // Sockets stay where the load balancer put them, so a node added later has few. Every node gossips
@@ -45,7 +45,7 @@ const (
 func socketsToMove(self string, sockets int64, members []gossip.Member, settled time.Duration) int64 {
 	sum, nodes := sockets, int64(1)
 	for _, m := range gossip.NewestOf(members) {
-		if shown := m.DisplayState(); shown == room.NodeCordoned || shown == room.NodeDrained || m.About.NoKeys { // takes no clients, possibly for a long time
+		if shown := m.DisplayState(); shown == driver.NodeCordoned || shown == driver.NodeDrained || m.About.NoKeys { // takes no clients, possibly for a long time
 			if m.Incarnation == self {
 				return 0
 			}

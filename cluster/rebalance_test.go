@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/gossip"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 // ready returns ready members named 0.1, 1.1 and so on, with the given socket counts.
@@ -29,7 +29,7 @@ func TestSocketsToMove(t *testing.T) {
 		change(&list[len(list)-1])
 		return list
 	}
-	holding := func(s room.NodeState) func(*gossip.Member) {
+	holding := func(s driver.NodeState) func(*gossip.Member) {
 		return func(m *gossip.Member) { m.State, m.Requested = gossip.Draining, s }
 	}
 	long := time.Hour
@@ -55,9 +55,9 @@ func TestSocketsToMove(t *testing.T) {
 		{"nobody has any", 0, ready(0, 0), long, 0},
 		{"a node just joined", 3000, ready(3000, 0), 9 * time.Second, 0},
 		{"a node drains", 3000, with(ready(3000, 0, 0), func(m *gossip.Member) { m.State = gossip.Draining }), long, 0},
-		{"a node drains on request", 3000, with(ready(3000, 0, 0), holding(room.NodeDraining)), long, 0},
-		{"a node is drained", 3000, with(ready(3000, 0, 0), holding(room.NodeDrained)), long, 30},
-		{"a node is cordoned", 3000, with(ready(3000, 3000, 0), holding(room.NodeCordoned)), long, 0},
+		{"a node drains on request", 3000, with(ready(3000, 0, 0), holding(driver.NodeDraining)), long, 0},
+		{"a node is drained", 3000, with(ready(3000, 0, 0), holding(driver.NodeDrained)), long, 30},
+		{"a node is cordoned", 3000, with(ready(3000, 3000, 0), holding(driver.NodeCordoned)), long, 0},
 		{"a node has no keys", 3000, with(ready(3000, 3000, 0), func(m *gossip.Member) { m.About.NoKeys = true }), long, 0},
 		{"a node joins", 3000, with(ready(3000, 0, 0), func(m *gossip.Member) { m.State = gossip.Joining }), long, 0},
 		{"a node reports no count", 3000, with(ready(3000, 0, 0), func(m *gossip.Member) { m.Sockets = -1 }), long, 0},

@@ -11,9 +11,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-var _ room.Exporter = (*Node)(nil)
-
-// ExportIDs implements [room.Exporter].
+// ExportIDs implements [room.Host].
 func (n *Node) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
 	limit := driver.PageSize(o.Limit)
 	ids, err = n.roomIDs(ctx, room.ListOptions{Prefix: o.Prefix, After: o.After, Limit: limit + 1})
@@ -28,9 +26,9 @@ func (n *Node) ExportIDsInRedis(ctx context.Context, o room.ListOptions) (ids []
 	return ids[:min(len(ids), limit)], len(ids) > limit, err
 }
 
-// Export implements [room.Exporter].
+// Export implements [room.Host].
 func (n *Node) Export(ctx context.Context, id string) (*room.Snapshot, error) {
-	return n.host().Export(ctx, id)
+	return n.Driver().Export(ctx, id)
 }
 
 // roomIDs returns the first o.Limit ids in Redis or in the archive. A room is in the archive before it

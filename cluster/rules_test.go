@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/testutil/poll"
@@ -47,7 +46,7 @@ func TestRulesOfTheReceivingNodeApply(t *testing.T) {
 		return false
 	})
 
-	host, _ := driver.HostOf(edge)
+	host := edge.Driver()
 	for _, want := range []int{1, 0} {
 		if c, err := host.Check(ctx, "r", true); err != nil || len(c.Items) != want {
 			t.Errorf("a repair found %v, want %d; error %v", c.Items, want, err)

@@ -13,7 +13,6 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room"
 )
 
 // Only a node itself can see that its authorizer fails, or that it refuses pages. While it has such findings, it keeps them
@@ -55,7 +54,7 @@ func (n *Node) shareFindings(ctx context.Context, list []driver.Finding) {
 }
 
 // findingsOf returns the findings of some nodes. If Redis fails, it still returns this node's.
-func (n *Node) findingsOf(ctx context.Context, nodes []room.NodeInfo) (list []driver.Finding, err error) {
+func (n *Node) findingsOf(ctx context.Context, nodes []driver.NodeInfo) (list []driver.Finding, err error) {
 	i := n.current.Load()
 	pipe := n.clients.Control.Pipeline()
 	shared := map[string]*redis.StringCmd{}

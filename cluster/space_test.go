@@ -194,7 +194,7 @@ func TestLargeRequestMakesOtherNodesRoomsGoCold(t *testing.T) {
 	s, ctx := newTestBackends(t), t.Context()
 	a := s.node("a", idlesQuickly)
 	b := s.node("b", idlesQuickly, func(c *Config) { c.Join = []string{a.current.Load().gossip.Address().String()} })
-	_, err := a.SetNodeState(ctx, "a", room.NodeDrained)
+	_, err := a.SetNodeState(ctx, "a", driver.NodeDrained)
 	check(t, err)
 	poll.Until(t, "b to own all partitions", func() bool { return b.current.Load().ownership.Partitions() == replog.Partitions })
 	const rooms, roomBytes = 16, 512 << 10

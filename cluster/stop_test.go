@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room"
 )
 
 // awaitStopped waits until a node says that a partition has stopped, and checks that no other has.
@@ -130,9 +130,9 @@ func TestDrainedPeerTakesNoClients(t *testing.T) {
 	b := s.node("b", joining(a, "b"))
 	i := a.current.Load()
 	poll.Until(t, "the nodes to meet", func() bool { return !i.nobodyElseTakesClients() })
-	for _, state := range []room.NodeState{room.NodeDrained, room.NodeCordoned, room.NodeDrained, room.NodeActive} {
+	for _, state := range []driver.NodeState{driver.NodeDrained, driver.NodeCordoned, driver.NodeDrained, driver.NodeActive} {
 		_, err := b.SetNodeState(t.Context(), "b", state)
 		check(t, err)
-		poll.Until(t, "the peer to count as "+string(state), func() bool { return i.nobodyElseTakesClients() == (state == room.NodeDrained) })
+		poll.Until(t, "the peer to count as "+string(state), func() bool { return i.nobodyElseTakesClients() == (state == driver.NodeDrained) })
 	}
 }

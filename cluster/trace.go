@@ -12,9 +12,9 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/trace"
-	"github.com/weftsync/weft/room"
 )
 
 // A reader that traces a room registers it in Redis, which all nodes poll. Each node appends the
@@ -75,7 +75,7 @@ func (n *Node) publishTraces(ctx context.Context, from map[string]int) (next map
 }
 
 // Trace is like the [room.Manager] method, for a room on any node. The first call returns once all
-// nodes are recording frames. It can also return Redis errors and [room.ErrNotObeyed].
+// nodes are recording frames. It can also return Redis errors and [driver.ErrNotObeyed].
 func (n *Node) Trace(ctx context.Context, id, after string) (frames []trace.Frame, next string, err error) {
 	i := n.current.Load()
 	now := i.Lease.Now() / 1000
@@ -89,7 +89,7 @@ func (n *Node) Trace(ctx context.Context, id, after string) (frames []trace.Fram
 	if after == "" {
 		if rooms.Val() > trace.MaxRooms {
 			_ = i.Control.ZRem(ctx, i.Keys.Tracing(), id).Err() // it expires anyway
-			return nil, after, room.ErrTraced
+			return nil, after, driver.ErrTraced
 		}
 		if err := n.awaitTracers(ctx, id, now); err != nil {
 			return nil, after, err
@@ -119,7 +119,7 @@ func (n *Node) Trace(ctx context.Context, id, after string) (frames []trace.Fram
 // awaitTracers waits until every node has confirmed, at or after since (in ms), that it is
 // recording the room's frames.
 func (n *Node) awaitTracers(ctx context.Context, id string, since int64) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, stateChangeTimeout, room.ErrNotObeyed)
+	ctx, cancel := context.WithTimeoutCause(ctx, stateChangeTimeout, driver.ErrNotObeyed)
 	defer cancel()
 	for {
 		i := n.current.Load()

@@ -37,20 +37,6 @@ type Change = document.Change
 // ChangeKind says what made a change: "edit", "resent", "restore", "revert", "import", "delete" or "erase".
 type ChangeKind = document.ChangeKind
 
-// Eraser is a [Host] that can remove a room's content for good. A [Manager] and a cluster node are Erasers.
-type Eraser interface {
-	// Erase deletes a room as [Guarder.DeleteGuarded] does, even one that is already deleted, and returns
-	// once its content and history are gone from everything that the host stores. No late write and no
-	// returning client brings them back. After an error, call it again.
-	Erase(ctx context.Context, room string, closedFor time.Duration, g Guard) error
-}
-
-// Archiver is a [Host] that may write its rooms to an archive. A [Manager] and a cluster node are Archivers.
-type Archiver interface {
-	// ArchiveStatus describes this node's share of the work. It does no I/O. ok is false without an archive.
-	ArchiveStatus() (s ArchiveStatus, ok bool)
-}
-
 // ArchiveStatus says how far a node's rooms are archived.
 type ArchiveStatus struct {
 	Lag     time.Duration // age of the oldest change that is not archived
@@ -106,15 +92,12 @@ type Purger interface {
 	Purge(ctx context.Context, room string) error
 }
 
-var (
-	_ Eraser   = (*Manager)(nil)
-	_ Archiver = (*Manager)(nil)
-)
+var ()
 
-// Erase implements [Eraser]. It saves the erased room, and then removes earlier copies from a [Purger] and from
+// Erase implements [Host]. It saves the erased room, and then removes earlier copies from a [Purger] and from
 // the write-ahead log.
 func (m *Manager) Erase(ctx context.Context, id string, closedFor time.Duration, g Guard) error {
-	_, err := m.host().Erase(ctx, id, closedFor, request.Guard(g))
+	_, err := m.Driver().Erase(ctx, id, closedFor, request.Guard(g))
 	if errors.Is(err, ErrNoRoom) { // the log may have kept changes aside for a room that the storage lacks
 		if err := m.wal.purge(ctx, id); err != nil {
 			return fmt.Errorf("the room does not exist, but the write-ahead log may still have its content: %w", err)
@@ -139,7 +122,7 @@ func (m *Manager) Erase(ctx context.Context, id string, closedFor time.Duration,
 	return nil
 }
 
-// ArchiveStatus implements [Archiver], for a manager whose storage is an [Archive].
+// ArchiveStatus implements [Host], for a manager whose storage is an [Archive].
 func (m *Manager) ArchiveStatus() (s ArchiveStatus, ok bool) {
 	archive, ok := m.config.Storage.(Archive)
 	if !ok {

@@ -11,7 +11,7 @@ import (
 
 // ErrGone is wrapped by an error of [Storage] that means "the application has removed this room". After such a Save, the
 // room's sockets close as for a deleted room, and its content is dropped from memory, the write-ahead log and Redis. Its
-// files stay until [Eraser.Erase]. From Load, it means the same as no snapshot.
+// files stay until [Host.Erase]. From Load, it means the same as no snapshot.
 var ErrGone = driver.ErrGone
 
 // goneRefusalPeriod is how long a room that is gone refuses joins, so that the published client backs off.

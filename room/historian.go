@@ -6,14 +6,11 @@ import (
 	"github.com/weftsync/weft/room/history"
 )
 
-// Historian is a [Host] that may know the earlier states of its rooms. A [Manager] and a cluster node are
-// Historians.
+// Historian is the part of a [Host] that knows the earlier states of its rooms.
 type Historian interface {
 	// History returns [history.ErrNoHistory] unless the host's storage is an archive. It does no I/O.
 	History() (*history.History, error)
 }
-
-var _ Historian = (*Manager)(nil)
 
 // History implements [Historian].
 func (m *Manager) History() (*history.History, error) {
@@ -35,5 +32,5 @@ func (m *Manager) newHistory() *history.History {
 		}
 		return nil
 	}
-	return history.New(history.Config{Record: archive.Record(), Rooms: m.host(), Archive: flush, Budget: c.Budget, MaxDocumentBytes: c.Limits.MaxDocumentBytes})
+	return history.New(history.Config{Record: archive.Record(), Rooms: m.Driver(), Archive: flush, Budget: c.Budget, MaxDocumentBytes: c.Limits.MaxDocumentBytes})
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/request"
@@ -14,7 +15,7 @@ import (
 
 // Host holds rooms and lets a backend read and change them without a session. A [Manager] is a Host
 // for the rooms in its process. A cluster node is a Host for all rooms, whichever node owns them.
-// Code written against Host therefore runs on one node or many.
+// Code written against Host therefore runs on one node or many. To wrap a Host, embed it in a struct.
 //
 // In addition to the errors it lists, a method may return errors from the context, from
 // [Manager.Room] and, in a cluster, from the node.
@@ -46,11 +47,26 @@ type Host interface {
 	// Delete deletes a room and closes its sessions. No client can join until closedFor has passed
 	// or the room is recreated. Delete may return [ErrNoRoom].
 	Delete(ctx context.Context, room string, closedFor time.Duration) error
+	// CreateGuarded is [Host.Create] with a guard. A repeat returns the first result. Like the next two methods, it
+	// may also return [ErrChanged], [ErrKeyReused] or [ErrManyKeys].
+	CreateGuarded(ctx context.Context, room string, s *Snapshot, g Guard) (Info, error)
+	// DeleteGuarded is [Host.Delete] with a guard.
+	DeleteGuarded(ctx context.Context, room string, closedFor time.Duration, g Guard) error
+	// Erase deletes a room as [Host.DeleteGuarded] does, even one that is already deleted, and returns
+	// once its content and history are gone from everything that the host stores. No late write and no
+	// returning client brings them back. After an error, call it again.
+	Erase(ctx context.Context, room string, closedFor time.Duration, g Guard) error
+	// Restore makes the changes of [Difference] as one step in the room's order, whatever others write
+	// meanwhile. It may return the errors of [Host.Write].
+	Restore(ctx context.Context, room string, r Restore) (Restored, error)
 	// Sessions lists a room's sessions, hidden ones included. The order depends on the host.
 	Sessions(ctx context.Context, room string) ([]SessionInfo, error)
 	// SetPermission changes what a session may do; an empty permission means [ReadOnly]. Like the
-	// next two methods, it may return [ErrNoSession].
+	// next three methods, it may return [ErrNoSession].
 	SetPermission(ctx context.Context, room, session string, p Permission) error
+	// SetRole changes a session's role under the rules, starting with its next message and until its
+	// next token. An empty role means their default role.
+	SetRole(ctx context.Context, room, session, role string) error
 	// SetMetadata replaces a session's metadata; nil clears it.
 	SetMetadata(ctx context.Context, room, session string, metadata json.RawMessage) error
 	// Disconnect closes a session's socket, and removes the session. A zero code means 1000.
@@ -63,6 +79,21 @@ type Host interface {
 	Bans(ctx context.Context, room string) ([]Ban, error)
 	// Flush returns once the room's current state is stored where it outlives the process.
 	Flush(ctx context.Context, room string) error
+	// ExportIDs lists, like [Host.List], the id of every room for which something may be stored,
+	// including rooms that were deleted or cannot be read.
+	ExportIDs(ctx context.Context, o ListOptions) (ids []string, more bool, err error)
+	// Export reads a room's document together with its bans and, if the room was deleted, its
+	// tombstones and deletion: see [Snapshot.Bans] and [Snapshot.ClosedUntil]. It returns [ErrNoRoom]
+	// if none of these exists.
+	Export(ctx context.Context, room string) (*Snapshot, error)
+	// ArchiveStatus describes this node's share of the archiving. It does no I/O. ok is false without an archive.
+	ArchiveStatus() (s ArchiveStatus, ok bool)
+
+	Moderator
+	Historian
+
+	// Driver is for Weft's own packages, which reach the host's rules, budgets and nodes through it.
+	Driver() driver.Host
 }
 
 // NotAsked is the error a [Host] returns when a request never reached the room, so nothing has
@@ -76,14 +107,12 @@ func (e *NotAsked) Unwrap() error { return e.Why }
 // ErrNotListed means that the storage cannot list its rooms.
 var ErrNotListed = errors.New("the storage cannot list its rooms")
 
-// ListOptions selects up to Limit rooms (default 100) whose ids start with Prefix and sort after
-// After.
-type ListOptions struct {
-	Prefix, After string
-	Limit         int
-	// Deleted makes [Host.List] include the rooms that were deleted or erased.
-	Deleted bool
-}
+// ListOptions selects the rooms that [Host.List] returns. Its fields are:
+//
+//	Prefix, After string // the ids start with Prefix, and sort after After
+//	Limit         int    // default 100
+//	Deleted       bool   // also list the rooms that were deleted or erased
+type ListOptions = driver.ListOptions
 
 // Reasons for which a room refuses a request or a client.
 var (

@@ -15,13 +15,13 @@ import (
 
 var _ Host = (*Manager)(nil)
 
-type driven = driver.Driven
-
-func (m *Manager) host() driver.Host {
+// Driver implements [Host].
+func (m *Manager) Driver() driver.Host {
 	return driver.Host{
 		Ask: m.doRequest, Reserve: reserveWork, Resident: m.resident, Limits: m.config.Limits.Limits, Storage: m.config.Storage, Rules: m.config.Rules, Journal: m.config.Journal, CPU: m.cpu,
 		Files: cmp.Or(filestore.Of(m.config.separateFiles), filestore.Of(m.config.Storage)), Archive: m.Flush, Unfit: m.wal.configErr,
 		Requests: &m.requests, Memory: &m.memory, EvictIdle: func() { m.expediteEvictions() }, SaveSoon: m.expediteSaves,
+		Node: single{m}, Single: single{m},
 	}
 }
 
@@ -98,38 +98,38 @@ func (m *Manager) Info(ctx context.Context, id string) (Info, error) {
 
 // Document implements [Host].
 func (m *Manager) Document(ctx context.Context, id string, keys ...string) (*Snapshot, error) {
-	return m.host().Document(ctx, id, keys)
+	return m.Driver().Document(ctx, id, keys)
 }
 
 // Write implements [Host]. Like Create, Delete and Ban, it returns once the change is durable, and
 // may return [ErrNotSaved].
 func (m *Manager) Write(ctx context.Context, id string, w Write) (timestamp int64, err error) {
-	return m.host().Write(ctx, id, request.Write(w))
+	return m.Driver().Write(ctx, id, request.Write(w))
 }
 
 // Say implements [Host].
 func (m *Manager) Say(ctx context.Context, id string, event json.RawMessage) error {
-	return m.host().Say(ctx, id, event)
+	return m.Driver().Say(ctx, id, event)
 }
 
 // Create implements [Host].
 func (m *Manager) Create(ctx context.Context, id string, s *Snapshot) (Info, error) {
-	return m.host().Create(ctx, id, s)
+	return m.Driver().Create(ctx, id, s)
 }
 
 // Delete implements [Host].
 func (m *Manager) Delete(ctx context.Context, id string, closedFor time.Duration) error {
-	return m.host().Delete(ctx, id, closedFor)
+	return m.Driver().Delete(ctx, id, closedFor)
 }
 
 // Ban implements [Host].
 func (m *Manager) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
-	return m.host().Ban(ctx, id, client, d, reason)
+	return m.Driver().Ban(ctx, id, client, d, reason)
 }
 
 // Bans implements [Host].
 func (m *Manager) Bans(ctx context.Context, id string) ([]Ban, error) {
-	return m.host().Bans(ctx, id)
+	return m.Driver().Bans(ctx, id)
 }
 
 // Sessions implements [Host]. Sessions are listed in the order they joined.
@@ -146,8 +146,7 @@ func (m *Manager) SetPermission(_ context.Context, id, session string, p Permiss
 	return m.session(id, session, func(r *Room) error { return r.SetPermission(session, p) })
 }
 
-// SetRole changes a session's role under the rules, starting with its next message and until its next
-// token. An empty role means their default role. It may return [ErrNoSession].
+// SetRole implements [Host].
 func (m *Manager) SetRole(_ context.Context, id, session, role string) error {
 	return m.session(id, session, func(r *Room) error { return r.regrant(session, driver.RoleChange(role)) })
 }

@@ -154,7 +154,6 @@ type Limits = engine.Limits
 // Manager holds the live rooms of one process. It loads each room once, however many callers
 // request it, and evicts it when idle. It is safe for concurrent use.
 type Manager struct {
-	driven
 	history *history.History // nil without an archive
 	config  Config
 	inbound *driver.Inbound
@@ -230,7 +229,6 @@ func newManager(c Config) *Manager {
 	if c.MaxSaves > 0 {
 		m.flushers = m.savers
 	}
-	m.driven = driver.NewDriven(m.host)
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.serving, m.stopServing = context.WithCancel(m.ctx)
 	m.inbound = driver.NewInbound(m.ctx, m.inboundConfig(c))

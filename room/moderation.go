@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 )
 
-// Moderator is a [Host] that moderates people, not only their sessions. A [Manager] and a cluster node implement it.
+// Moderator is the part of a [Host] that moderates people, not only their sessions.
 type Moderator interface {
 	// Moderate imposes a measure for d, on all present and future sessions of its subject in a room, which need not
 	// exist. A subject has at most one ban and one grant: the measure replaces the earlier measure of its kind, and a
@@ -34,14 +34,12 @@ type Measure = meta.Measure
 // ErrBadMeasure is wrapped by the error that says what is wrong with a [Measure], such as a role that the rules lack.
 var ErrBadMeasure = driver.ErrBadMeasure
 
-var _ Moderator = (*Manager)(nil)
-
 // Moderate implements [Moderator].
 func (m *Manager) Moderate(ctx context.Context, id string, measure Measure, d time.Duration) error {
-	return m.host().Moderate(ctx, id, measure, d)
+	return m.Driver().Moderate(ctx, id, measure, d)
 }
 
 // Measures implements [Moderator].
 func (m *Manager) Measures(ctx context.Context, id string) ([]Measure, error) {
-	return m.host().Measures(ctx, id)
+	return m.Driver().Measures(ctx, id)
 }

@@ -26,17 +26,17 @@ type requestedState struct {
 	refusing atomic.Bool
 
 	mu    sync.Mutex
-	state NodeState          // empty means active
+	state driver.NodeState   // empty means active
 	stop  context.CancelFunc // cancels the drain; may be nil
 }
 
 // State returns the state of the manager's node. A node that is not active should get no new
 // clients; enforcing that is up to the code that serves them.
-func (m *Manager) State() NodeState {
+func (m *Manager) State() driver.NodeState {
 	m.nodeState.mu.Lock()
 	defer m.nodeState.mu.Unlock()
 	if m.nodeState.state == "" {
-		return NodeActive
+		return driver.NodeActive
 	}
 	return m.nodeState.state
 }
@@ -44,54 +44,57 @@ func (m *Manager) State() NodeState {
 // SetState cordons, drains or reactivates the node. Draining closes its sockets at Config.DrainRate
 // per second and refuses new ones. Its rooms stay, since no other node has them. It may return
 // [ErrClosed].
-func (m *Manager) SetState(s NodeState) error {
+func (m *Manager) SetState(s driver.NodeState) error {
 	if !s.CanBeRequested() {
 		return fmt.Errorf("a node's state cannot be set to %q", s)
 	}
 	requested := s
 	m.nodeState.mu.Lock()
 	defer m.nodeState.mu.Unlock()
-	if s == NodeDrained && m.nodeState.refusing.Load() {
+	if s == driver.NodeDrained && m.nodeState.refusing.Load() {
 		return nil // already draining or drained
 	}
 	if m.nodeState.stop != nil {
 		m.nodeState.stop()
 		m.nodeState.stop = nil
 	}
-	if s == NodeDrained {
+	if s == driver.NodeDrained {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if m.closed {
 			return ErrClosed
 		}
 		ctx, cancel := context.WithCancel(m.ctx)
-		s, m.nodeState.stop = NodeDraining, cancel
+		s, m.nodeState.stop = driver.NodeDraining, cancel
 		m.tasks.Go(func() { m.drain(ctx) })
 	}
 	m.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "state set to " + string(requested)})
-	m.nodeState.refusing.Store(s == NodeDraining)
+	m.nodeState.refusing.Store(s == driver.NodeDraining)
 	m.nodeState.state = s
 	return nil
 }
 
-// Events lists the journal entries that follow the id after, or the last day's entries if after is
-// empty. It may return [ErrClosed].
-func (m *Manager) Events(ctx context.Context, after string) ([]journal.Entry, error) {
+// single is a manager as a [driver.Node] and a [driver.Single].
+type single struct{ *Manager }
+
+func (m single) Counts() (sessions, rooms int64) {
+	stats := m.Stats()
+	return stats.Sessions, stats.Rooms
+}
+
+func (m single) Events(ctx context.Context, after string) ([]journal.Entry, error) {
 	if m.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
 	return m.config.Journal.Events(ctx, after)
 }
 
-// Trace returns a room's frames, without their content. after is the next value from an earlier
-// call, or empty to start tracing now. Trace must be called every few seconds. It may return
-// [ErrClosed] or [ErrTraced].
-func (m *Manager) Trace(_ context.Context, room, after string) (frames []trace.Frame, next string, err error) {
+func (m single) Trace(_ context.Context, room, after string) (frames []trace.Frame, next string, err error) {
 	if m.ctx.Err() != nil {
 		return nil, after, ErrClosed
 	}
 	if !m.tracer.Look(room) {
-		return nil, after, ErrTraced
+		return nil, after, driver.ErrTraced
 	}
 	from, err := strconv.Atoi(after)
 	if err != nil {
@@ -116,6 +119,6 @@ func (m *Manager) drain(ctx context.Context) {
 	m.nodeState.mu.Lock()
 	defer m.nodeState.mu.Unlock()
 	if ctx.Err() == nil {
-		m.nodeState.state = NodeDrained
+		m.nodeState.state = driver.NodeDrained
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -43,24 +44,24 @@ func TestOneNodeIsDrained(t *testing.T) {
 			}
 			sockets = append(sockets, s)
 		}
-		if err := m.SetState(NodeCordoned); err != nil || m.State() != NodeCordoned {
+		if err := m.SetState(driver.NodeCordoned); err != nil || m.State() != driver.NodeCordoned {
 			t.Fatal(err, m.State())
 		}
 		if _, err := m.Connect(t.Context(), "r", ConnectOptions{Socket: sockets[0]}); err != nil {
 			t.Errorf("a cordoned node refuses: %v", err)
 		}
-		if err := m.SetState(NodeDrained); err != nil {
+		if err := m.SetState(driver.NodeDrained); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second) // virtual
-		if r, _ := m.Existing("r"); m.State() != NodeDraining || r.SessionCount() < 5 || r.SessionCount() > 15 {
+		if r, _ := m.Existing("r"); m.State() != driver.NodeDraining || r.SessionCount() < 5 || r.SessionCount() > 15 {
 			t.Errorf("%s, and %d sockets after a second", m.State(), r.SessionCount())
 		}
 		if _, err := m.Connect(t.Context(), "r", ConnectOptions{Socket: sockets[0]}); !errors.Is(err, ErrDrained) {
 			t.Errorf("another socket gets %v", err)
 		}
 		time.Sleep(2 * time.Second)
-		if r, _ := m.Existing("r"); m.State() != NodeDrained || r.SessionCount() != 0 {
+		if r, _ := m.Existing("r"); m.State() != driver.NodeDrained || r.SessionCount() != 0 {
 			t.Errorf("%s, and %d sockets at the end", m.State(), r.SessionCount())
 		}
 		left.mu.Lock()
@@ -68,7 +69,7 @@ func TestOneNodeIsDrained(t *testing.T) {
 			t.Errorf("leave causes = %v", left.count)
 		}
 		left.mu.Unlock()
-		if err := m.SetState(NodeActive); err != nil || m.State() != NodeActive {
+		if err := m.SetState(driver.NodeActive); err != nil || m.State() != driver.NodeActive {
 			t.Fatal(err, m.State())
 		}
 		if _, err := m.Connect(t.Context(), "r", ConnectOptions{Socket: sockets[0]}); err != nil {

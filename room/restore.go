@@ -7,14 +7,6 @@ import (
 	"github.com/weftsync/weft/internal/engine/request"
 )
 
-// Restorer is a [Host] that can put a room back to an earlier document. A [Manager] and a cluster node
-// are Restorers.
-type Restorer interface {
-	// Restore makes the changes of [Difference] as one step in the room's order, whatever others write
-	// meanwhile. It may return the errors of [Host.Write].
-	Restore(ctx context.Context, room string, r Restore) (Restored, error)
-}
-
 // Restore says what to put a room back to.
 type Restore struct {
 	Document *Snapshot
@@ -30,9 +22,9 @@ type Restore struct {
 	Key, Body string
 }
 
-// Restore implements [Restorer].
+// Restore implements [Host].
 func (m *Manager) Restore(ctx context.Context, id string, r Restore) (Restored, error) {
-	return m.host().Restore(ctx, id, request.Restore(r))
+	return m.Driver().Restore(ctx, id, request.Restore(r))
 }
 
 // Restored is the outcome of a restore. Its fields are:

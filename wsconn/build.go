@@ -36,7 +36,7 @@ func (c *client) outdated() bool {
 		return c.old.Load()&refreshSent != 0
 	}
 	if c.old.Or(countedAsOld)&countedAsOld == 0 {
-		host, _ := driver.HostOf(c.rooms)
+		host := driverOf(c.rooms)
 		driver.NoteViolations(c.rules, host.Journal, c.target.room, c.target.client, []rules.Violation{{Rule: rules.OldestBuild}})
 	}
 	if !set.Report && c.old.Or(refreshSent)&refreshSent == 0 {

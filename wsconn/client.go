@@ -20,14 +20,6 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Rooms is where sessions live: a [room.Manager], or a node of a cluster. If it is one of those, or a
-// struct that embeds one, pages are held to the oldestBuild of its rules.
-type Rooms interface {
-	// Connect adds a session to a room, loading the room if necessary. If the error has a method
-	// CloseSocket() protocol.Close, its result is sent to the client.
-	Connect(ctx context.Context, roomID string, o room.ConnectOptions) (room.Session, error)
-}
-
 // admitter holds the state needed to admit clients to rooms. All of a server's connections share
 // one.
 type admitter struct {
@@ -42,7 +34,7 @@ type admitter struct {
 }
 
 func newAdmitter(c *Config) *admitter {
-	host, _ := driver.HostOf(c.Rooms)
+	host := driverOf(c.Rooms)
 	load := cmp.Or(host.Load, new(overload.Gauge))
 	return &admitter{c.Rooms, c.Authorizer, c.TokenGrace, c.MaxMessageBytes, c.Logger, newRefusalLedger(c), host.Rules, load}
 }

@@ -44,8 +44,8 @@ func (c EndConfig) withDefaults() EndConfig {
 // has been received whole still gets the rest of DrainTimeout, and the other rooms are saved meanwhile.
 //
 // What happens to the rooms depends on Config.Rooms: End calls Leave on a [cluster.Node] and
-// CloseAll on a [room.Manager], and returns their errors. An implementation with neither method is
-// left alone.
+// CloseAll on a [room.Manager], and returns their errors, also if a wrapper embeds them as a room.Host.
+// Other rooms with neither method are left alone.
 //
 // [cluster.Node]: https://pkg.go.dev/github.com/weftsync/weft/cluster#Node
 // [room.Manager]: https://pkg.go.dev/github.com/weftsync/weft/room#Manager
@@ -66,10 +66,8 @@ func (s *Server) End(c EndConfig) error {
 	defer cancel()
 	saved := make(chan error, 1)
 	go func() {
-		rooms, ok := s.config.Rooms.(interface {
-			CloseAll(ctx context.Context, c protocol.Close) error
-		})
-		if !ok {
+		rooms := singleOf(s.config.Rooms)
+		if rooms == nil {
 			saved <- nil
 			return
 		}
@@ -106,15 +104,9 @@ func (s *Server) awaitCloseAcks(ctx context.Context) {
 	}
 }
 
-// clusterNode is a host that shares its rooms with other nodes.
-type clusterNode interface {
-	Leave(ctx context.Context, c protocol.Close) error
-}
-
 // requests returns the tracker of the rooms' HTTP requests. It is nil if the host has none, or has none yet.
 func (s *Server) requests() *driver.Requests {
-	host, _ := driver.HostOf(s.config.Rooms)
-	return host.Requests
+	return driverOf(s.config.Rooms).Requests
 }
 
 // cutOffClosing ends the sockets that wait for the answer to their close.
@@ -143,7 +135,7 @@ func (s *Server) drainSingle(ctx context.Context, rate int, requests *driver.Req
 	}
 	s.awaitCloseAcks(ctx)
 	saveSoon := func() {}
-	if host, _ := driver.HostOf(s.config.Rooms); host.SaveSoon != nil {
+	if host := driverOf(s.config.Rooms); host.SaveSoon != nil {
 		saveSoon = host.SaveSoon
 	}
 	if unfinished := requests.Finish(ctx, saveSoon); unfinished > 0 {
@@ -155,8 +147,8 @@ func (s *Server) drainSingle(ctx context.Context, rate int, requests *driver.Req
 func (s *Server) handOver(c EndConfig, requests *driver.Requests) error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.DrainTimeout)
 	defer cancel()
-	node, ok := s.config.Rooms.(clusterNode)
-	if !ok {
+	node := clusterOf(s.config.Rooms)
+	if node == nil {
 		s.drainSingle(ctx, c.DrainRate, requests)
 		return nil
 	}

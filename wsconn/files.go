@@ -130,7 +130,7 @@ func (x fileRequest) serve(from *files.Service) {
 		x.rejectPage(refusedDraining())
 		return
 	}
-	if _, clustered := x.server.config.Rooms.(clusterNode); !clustered && x.r.Method != http.MethodPut {
+	if clusterOf(x.server.config.Rooms) == nil && x.r.Method != http.MethodPut {
 		x.tracked.Detach() // no new page gets in until a single node is back, so it does not wait for a download
 	}
 	grant, no := x.authorize()

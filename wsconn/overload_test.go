@@ -42,13 +42,15 @@ func TestSlowSocketGetsEditsAndTheLatestCursor(t *testing.T) {
 // loadedRooms shares a gauge with its server, as a cluster's node does.
 type loadedRooms struct {
 	*fakeRooms
-	driver.Driven
+	load *overload.Gauge
 }
+
+func (r loadedRooms) Driver() driver.Host { return driver.Host{Load: r.load} }
 
 func TestOverloadedServerPacesItsSocketsAndRefusesNewOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		load := new(overload.Gauge)
-		rooms := loadedRooms{newFakeRooms(), driver.NewDriven(func() driver.Host { return driver.Host{Load: load} })}
+		rooms := loadedRooms{newFakeRooms(), load}
 		server := newServer(t, wsconn.Config{Rooms: rooms})
 		client := dialPipe(t, server, defaultQuery+"&weft=1")
 		defer client.Conn.Close()

@@ -6,7 +6,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/driver"
 )
 
 // fullMemory is the share of its limit at which the budget is full.
@@ -29,8 +28,7 @@ func (s *Server) saturation() float64 {
 // memoryFull reports whether the node refuses sockets for lack of memory, or has lately refused a room. In a cluster, the
 // pages of that room may be on other nodes.
 func (s *Server) memoryFull() bool {
-	host, _ := driver.HostOf(s.config.Rooms)
-	return s.config.Budget.Full() || host.Memory.Refusing()
+	return s.config.Budget.Full() || driverOf(s.config.Rooms).Memory.Refusing()
 }
 
 func (s *Server) registerSaturation(reg prometheus.Registerer) error {

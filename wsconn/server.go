@@ -184,7 +184,7 @@ func NewServer(c Config) (*Server, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	if host, _ := driver.HostOf(c.Rooms); host.Unfit != nil {
+	if host := driverOf(c.Rooms); host.Unfit != nil {
 		return nil, host.Unfit
 	}
 	s := &Server{config: c.withDefaults(), began: time.Now(), conns: map[*conn]struct{}{}, idle: make(chan struct{})}

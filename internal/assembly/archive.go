@@ -69,15 +69,11 @@ func (n *Node) withLostArchiveAdvice(err error) error {
 
 // watchArchive adds the metrics and the health checks of a host that has an archive.
 func (n *Node) watchArchive(host room.Host) {
-	archiver, ok := host.(room.Archiver)
-	if !ok {
-		return
-	}
-	if _, has := archiver.ArchiveStatus(); !has {
+	if _, has := host.ArchiveStatus(); !has {
 		return
 	}
 	status := func() room.ArchiveStatus {
-		now, _ := archiver.ArchiveStatus()
+		now, _ := host.ArchiveStatus()
 		return now
 	}
 	gauge := func(name, help string, value func() float64) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/wsconn"
@@ -24,6 +25,8 @@ type fakeNode struct {
 	leave func(ctx context.Context) error
 	left  []wire.Close
 }
+
+func (f *fakeNode) Driver() driver.Host { return driver.Host{} }
 
 func (f *fakeNode) Connect(context.Context, string, room.ConnectOptions) (room.Session, error) {
 	return nil, room.ErrClosed

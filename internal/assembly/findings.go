@@ -23,8 +23,7 @@ type findingAnnouncer interface {
 
 // shareFindings makes the results of this node's checks part of every node's [driver.Host.Findings].
 func (n *Node) shareFindings() {
-	host, _ := driver.HostOf(n.Host())
-	if peers, ok := host.Peers.(findingAnnouncer); ok {
+	if peers, ok := n.Host().Driver().Peers.(findingAnnouncer); ok {
 		peers.AnnounceFindings(n.Health.findings)
 	}
 }
@@ -34,11 +33,9 @@ func (n *Node) findings(ctx context.Context) (list []roomhttp.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, findingsTimeout)
 	defer cancel()
 	var found, past []driver.Finding
-	if host, _ := driver.HostOf(n.Host()); host.Findings != nil {
+	if host := n.Host().Driver(); host.Findings != nil {
 		found = host.Findings(ctx)
-		if source, ok := n.Host().(eventSource); ok {
-			past = explainAll(recentIncidents(source))
-		}
+		past = explainAll(recentIncidents(host.Node))
 	} else {
 		found = append(n.localFindings(), n.Health.findings()...)
 	}
@@ -76,21 +73,18 @@ func unsavedFindings(lines []string) []driver.Finding {
 
 // nodeFindings names the nodes that are out of service.
 func (n *Node) nodeFindings(ctx context.Context) (list []driver.Finding) {
-	var nodes []room.NodeInfo
-	switch host := n.Host().(type) {
-	case *room.Manager:
-		nodes = []room.NodeInfo{{Name: n.Name(), State: host.State()}}
-	case interface {
-		Nodes(context.Context) ([]room.NodeInfo, error)
-	}:
-		nodes, _ = host.Nodes(ctx) // it reads only the gossip
+	var nodes []driver.NodeInfo
+	if host := n.Host().Driver(); host.Cluster != nil {
+		nodes, _ = host.Cluster.Nodes(ctx) // it reads only the gossip
+	} else {
+		nodes = []driver.NodeInfo{{Name: n.Name(), State: host.Single.State()}}
 	}
 	effect := driver.FewerNodes
-	if !slices.ContainsFunc(nodes, func(node room.NodeInfo) bool { return node.State == room.NodeActive }) {
+	if !slices.ContainsFunc(nodes, func(node driver.NodeInfo) bool { return node.State == driver.NodeActive }) {
 		effect = driver.PeopleRefused
 	}
 	for _, node := range nodes {
-		if node.State != room.NodeActive {
+		if node.State != driver.NodeActive {
 			list = append(list, driver.Finding{
 				Effect: effect, Cause: fmt.Sprintf("the node %q is %s", node.Name, node.State),
 				Advice: []string{"unless it is shutting down, run weft uncordon to return it to service"},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/store/archive"
@@ -33,7 +32,7 @@ func (h *Health) hasKeys() bool { return len(h.missingKeys()) == 0 }
 
 // shareKeyState lets the nodes of a cluster know which of them have keys.
 func (n *Node) shareKeyState() {
-	if host, _ := driver.HostOf(n.Host()); host.Peers != nil {
+	if host := n.Host().Driver(); host.Peers != nil {
 		host.Peers.AnnounceKeys(n.Health.hasKeys)
 		n.Health.peers.Store(&host.Peers)
 	}

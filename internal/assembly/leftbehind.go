@@ -56,13 +56,9 @@ func (n *Node) checkLeftBehind(ctx context.Context) error {
 
 // hasNoRooms reports whether the node is known to have no room, not even in its archive.
 func (n *Node) hasNoRooms(ctx context.Context) bool {
-	all, ok := n.Host().(room.Exporter)
-	if !ok {
-		return false
-	}
 	ctx, cancel := context.WithTimeout(ctx, n.StartTimeout)
 	defer cancel()
-	ids, _, err := all.ExportIDs(ctx, room.ListOptions{Limit: 1})
+	ids, _, err := n.Host().ExportIDs(ctx, room.ListOptions{Limit: 1})
 	return err == nil && len(ids) == 0
 }
 

@@ -224,9 +224,7 @@ func (n *Node) Unsaved() string { return n.rooms.unsaved() }
 func (n *Node) End(drainTimeout time.Duration, saveDeadline time.Time, stopListening func()) error {
 	defer n.stop()
 	n.Health.Set(ShuttingDown)
-	if host, ok := driver.HostOf(n.Host()); ok {
-		host.Requests.Stop()
-	}
+	n.Host().Driver().Requests.Stop()
 	n.sockets.Refuse()
 	stopListening()
 	// A single node saves only after its sockets are closed, so by default that takes two seconds at most.

@@ -82,8 +82,8 @@ func (n *Node) newLocalRooms(ctx context.Context) (*localRooms, error) {
 }
 
 // cordonLines returns the reason a cordoned or drained node should get no new clients.
-func cordonLines(s room.NodeState) []string {
-	if s == room.NodeActive {
+func cordonLines(s driver.NodeState) []string {
+	if s == driver.NodeActive {
 		return nil
 	}
 	return []string{"this node is " + string(s) + "; run weft uncordon to return it to service"}

@@ -22,8 +22,8 @@ import (
 	"github.com/weftsync/weft/internal/wire"
 )
 
-// Host has those methods of room.Host, Guarder, Restorer and Exporter that are one request to a room.
-// The interfaces state their contracts.
+// Host has those methods of room.Host that are one request to a room, whose contracts that interface states. Its fields
+// are what Weft's own packages need of a manager or a node.
 type Host struct {
 	// Ask sends a request to a room. If the room refuses it, Ask returns both the answer and its Err.
 	Ask    func(ctx context.Context, room string, r *request.Request) (*request.Answer, error)
@@ -56,6 +56,11 @@ type Host struct {
 	SaveSoon func()
 	// Requests tracks the HTTP requests for the host's rooms, or is nil.
 	Requests *Requests
+	// Node shows what the host does.
+	Node Node
+	// Single is set for a single node, and Cluster for a cluster's node.
+	Single  Single
+	Cluster Cluster
 	// Peers is nil unless the host is a cluster's node.
 	Peers Peers
 	// Findings lists the problems of a cluster, as this node sees them. It is nil for a single node.

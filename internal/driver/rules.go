@@ -156,20 +156,3 @@ func (h Host) Check(ctx context.Context, room string, repair bool) (c Checked, e
 	}
 	return c, err
 }
-
-// Driven lets Weft's own packages reach the [Host] of a manager or a node, which embed it, without adding
-// to their exported methods.
-type Driven struct{ host func() Host }
-
-// NewDriven returns a Driven for a function that returns the host.
-func NewDriven(host func() Host) Driven { return Driven{host} }
-
-func (d Driven) driven() Host { return d.host() }
-
-// HostOf returns the Host of a manager or a node. For anything else, ok is false.
-func HostOf(host any) (h Host, ok bool) {
-	if d, ok := host.(interface{ driven() Host }); ok {
-		return d.driven(), true
-	}
-	return h, false
-}

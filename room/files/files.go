@@ -86,7 +86,10 @@ type Service struct {
 
 // New returns a service. An invalid config gives a [room.ConfigError].
 func New(c Config) (*Service, error) {
-	host, _ := driver.HostOf(c.Host)
+	var host driver.Host
+	if c.Host != nil {
+		host = c.Host.Driver()
+	}
 	invalid := func(field, problem string) error {
 		return &room.ConfigError{Field: "files.Config." + field, Problem: errors.New(problem)}
 	}

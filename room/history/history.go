@@ -1,5 +1,5 @@
 // Package history reads any earlier moment of a room, says who changed what, names versions, and undoes
-// changes. Get a [History] from a host that is a room.Historian.
+// changes. Get a [History] from a room.Host.
 //
 // It includes every edit that was acknowledged before a call. Reading neither loads a room nor brings
 // it into Redis.

@@ -31,7 +31,7 @@ type Restored = meta.Restored
 
 // Restore puts a room back to a moment, as one new edit. That also brings back a deleted room, which
 // clients may then join at once. Singletons and their fields are never deleted. If the room is already
-// as it was, there is no edit. Restore may return [ErrNoTimestamp] and the errors of room.Restorer.
+// as it was, there is no edit. Restore may return [ErrNoTimestamp] and the errors of room.Host.Restore.
 func (h *History) Restore(ctx context.Context, room string, r Restore) (Restored, error) {
 	if r.Body == "" { // not derived from the document: a time or a name may resolve to another document later
 		r.Body = describe(r.If, "restore", r.At, r.Keys, r.OnlyDeleted, r.Client)

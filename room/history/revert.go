@@ -61,7 +61,7 @@ var ErrNoAuthor = errors.New("a revert needs a subject or a client id")
 //     For a moment after a gap, earlier values are not known; what the author wrote then is skipped.
 //
 // The error is a [GoneError] unless every change since the span's beginning is still kept. Revert may also
-// return [ErrNoAuthor], [ErrNoTimestamp], [ErrBackwards] and the errors of room.Restorer.
+// return [ErrNoAuthor], [ErrNoTimestamp], [ErrBackwards] and the errors of room.Host.Restore.
 func (h *History) Revert(ctx context.Context, room string, r Revert) (Reverted, error) {
 	return h.RevertAuthors(ctx, room, r)
 }

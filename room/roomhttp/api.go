@@ -113,17 +113,16 @@ func (allowAll) May(string, string) bool                    { return true }
 
 // api is the handler.
 type api struct {
-	config    Config
-	moderator room.Moderator // nil if the host is none
-	driven    driver.Host    // zero, and so without rules, unless the host is one of Weft's
-	cpu       *flow.CPU      // the host's, if it shares that
-	files     *files.Service // nil if the host cannot keep files
-	mux       *http.ServeMux
-	spec      *huma.OpenAPI
-	bodies    *bodies
-	agents    agents
-	receipts  receipts
-	began     time.Time
+	config   Config
+	driven   driver.Host
+	cpu      *flow.CPU      // the host's, if it shares that
+	files    *files.Service // nil if the host cannot keep files
+	mux      *http.ServeMux
+	spec     *huma.OpenAPI
+	bodies   *bodies
+	agents   agents
+	receipts receipts
+	began    time.Time
 
 	metrics *metrics
 }
@@ -144,11 +143,11 @@ func New(c Config) (http.Handler, error) {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	a := &api{config: c, mux: http.NewServeMux(), spec: newSpec(), bodies: newBodies(c.Limits, c.Budget), began: time.Now().UTC()}
-	if a.receipts, _ = c.Host.(receipts); a.receipts == nil {
-		a.receipts = new(memoryReceipts)
+	a.driven = c.Host.Driver()
+	a.receipts = new(memoryReceipts)
+	if a.driven.Cluster != nil {
+		a.receipts = a.driven.Cluster
 	}
-	a.moderator, _ = c.Host.(room.Moderator)
-	a.driven, _ = driver.HostOf(c.Host)
 	a.cpu = cmp.Or(a.driven.CPU, flow.NewCPU(flow.HalfOfProcessors()))
 	a.files = c.Files
 	if a.files == nil { // a backup must still learn of the files that were stored earlier

@@ -1,7 +1,6 @@
 package roomhttp
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/rollback"
 	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/room"
 )
 
 func (a *api) archiveOperations() []operation {
@@ -63,18 +61,8 @@ type Warmed struct {
 	Next  *string `json:"next" doc:"Pass this as the after parameter to go on; null if all rooms are in Redis."`
 }
 
-// warmer is a host whose rooms can go cold. Its errors wrap [errors.ErrUnsupported] if it has no archive.
-type warmer interface {
-	Warm(ctx context.Context, after string) (rooms int, next string, err error)
-	Cool(ctx context.Context) error
-}
-
 func (a *api) getArchive(x *exchange) error {
-	var s room.ArchiveStatus
-	host, ok := a.config.Host.(room.Archiver)
-	if ok {
-		s, ok = host.ArchiveStatus()
-	}
+	s, ok := a.config.Host.ArchiveStatus()
 	if !ok {
 		return problem(http.StatusNotImplemented, "this node has no archive; %s", a.spell(setting.StartItWithArchive))
 	}
@@ -104,10 +92,10 @@ func (a *api) archiveUnread(err error, what string) error {
 	return problem(http.StatusServiceUnavailable, "%s (see the node's log): try again, or %s", what, driver.IfArchiveLost)
 }
 
-// withWarmer calls do, unless the host has no cold rooms.
-func (a *api) withWarmer(do func(warmer) error) error {
-	if host, ok := a.config.Host.(warmer); ok {
-		if err := do(host); !errors.Is(err, errors.ErrUnsupported) {
+// withColdRooms calls do, unless the host has no cold rooms.
+func (a *api) withColdRooms(do func(driver.Cluster) error) error {
+	if a.driven.Cluster != nil {
+		if err := do(a.driven.Cluster); !errors.Is(err, errors.ErrUnsupported) {
 			return err
 		}
 	}
@@ -115,7 +103,7 @@ func (a *api) withWarmer(do func(warmer) error) error {
 }
 
 func (a *api) warmArchive(x *exchange) error {
-	return a.withWarmer(func(host warmer) error {
+	return a.withColdRooms(func(host driver.Cluster) error {
 		rooms, next, err := host.Warm(x.r.Context(), x.text("after"))
 		if err != nil {
 			return a.archiveUnread(err, "the archive cannot be read")
@@ -129,7 +117,7 @@ func (a *api) warmArchive(x *exchange) error {
 }
 
 func (a *api) coolArchive(x *exchange) error {
-	err := a.withWarmer(func(host warmer) error { return host.Cool(x.r.Context()) })
+	err := a.withColdRooms(func(host driver.Cluster) error { return host.Cool(x.r.Context()) })
 	if err == nil {
 		x.w.WriteHeader(http.StatusNoContent)
 	}

@@ -7,14 +7,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room"
 )
 
 // archived is a host with two pages of cold rooms.
 type archived struct {
 	room.Host
+	driver.Cluster
 	err error
 }
+
+func (h archived) Driver() driver.Host { return driver.Host{Cluster: h} }
 
 func (h archived) ArchiveStatus() (room.ArchiveStatus, bool) {
 	return room.ArchiveStatus{Lag: 1500 * time.Millisecond, Pending: 2, Writes: 3, Err: h.err}, true
@@ -54,7 +58,7 @@ func TestArchiveRoutes(t *testing.T) {
 
 // rolledBack is a host whose archive went back in time.
 type rolledBack struct {
-	room.Host
+	stub
 	found time.Time
 }
 
@@ -80,12 +84,11 @@ func TestErase(t *testing.T) {
 	x.do("DELETE", "/v1/rooms/r", "", idempotencyKey, "k").is(204, "")
 	x.do("DELETE", "/v1/rooms/r?erase=true", "", idempotencyKey, "k").is(422, `{"title":"*","status":422,"detail":"*"}`)
 	x.do("DELETE", "/v1/rooms/r?erase=true", "").is(204, "")
-	if s, err := x.host.(room.Exporter).Export(t.Context(), "r"); err != nil || s.Erased() == 0 {
+	if s, err := x.host.Export(t.Context(), "r"); err != nil || s.Erased() == 0 {
 		t.Errorf("the room is not erased: %v", err)
 	}
 	x.server.Close() // the line is written after the response
 	if want := `operation=eraseRoom room=r by="" status=204`; !strings.Contains(log.String(), want) {
 		t.Errorf("the log lacks %s:\n%s", want, &log)
 	}
-	serve(t, archived{}).do("DELETE", "/v1/rooms/r?erase=true", "").is(501, `{"title":"*","status":501,"detail":"*"}`)
 }

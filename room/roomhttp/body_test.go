@@ -78,7 +78,7 @@ func TestRefusalsReachClientsStillSending(t *testing.T) {
 }
 
 // broken is a host whose storage is unreachable.
-type broken struct{ room.Host }
+type broken struct{ stub }
 
 var errUnavailable = errors.New("dial redis://user:secret@10.0.0.1: refused")
 

@@ -145,7 +145,7 @@ func (x *exchange) sendChanges(d history.Difference) {
 
 // changesBetween answers from the room's history.
 func (a *api) changesBetween(ctx context.Context, x *exchange, since, until history.Moment) error {
-	h, err := a.history()
+	h, err := a.config.Host.History()
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (a *api) changesBetween(ctx context.Context, x *exchange, since, until hist
 
 // timestampAt returns the timestamp that a room had at a moment, or 0 if it did not exist yet.
 func (a *api) timestampAt(ctx context.Context, id string, at history.Moment) (int64, error) {
-	h, err := a.history()
+	h, err := a.config.Host.History()
 	if err != nil {
 		return 0, err
 	}

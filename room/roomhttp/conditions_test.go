@@ -117,11 +117,3 @@ func TestPreconditionsHoldWhenTheChangeIsMade(t *testing.T) {
 	y.do("DELETE", "/v1/rooms/r", "", "If-None-Match", `"3"`).refused(http.StatusPreconditionFailed, "")
 	y.do("DELETE", "/v1/rooms/r", "", "If-None-Match", `"3"`).is(http.StatusNoContent, "")
 }
-
-func TestHostsWithoutGuards(t *testing.T) {
-	x := serve(t, struct{ room.Host }{start(t).host})
-	x.do("PUT", "/v1/rooms/r", example, idempotencyKey, "k")
-	x.do("DELETE", "/v1/rooms/r", "", idempotencyKey, "k").refused(http.StatusBadRequest, "")
-	x.do("DELETE", "/v1/rooms/r", "", "If-Match", `"6"`).refused(http.StatusBadRequest, "")
-	x.get(doc).is(http.StatusOK, example)
-}

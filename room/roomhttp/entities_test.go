@@ -73,7 +73,7 @@ func TestEntitiesAreFound(t *testing.T) {
 		x.get("/v1/rooms/r/entities?"+query).refused(400, words)
 	}
 
-	foreign := serve(t, struct{ room.Host }{x.host}) // it shows no rules
+	foreign := serve(t, stub{x.host}) // it shows no rules
 	foreign.finds("text=r%26d+plan", "b")
 	foreign.finds("text=%3Cplan", "f")
 	foreign.finds("text=tree", "a b")
@@ -103,7 +103,7 @@ func TestSearchWarnsOfNamesThatTheSchemaLacks(t *testing.T) {
 	if x.get("/v1/rooms/r/entities?fields=a,b,c,d,e,f,g,h,i,j,k,l").decode(&page); len(page.Warnings) != 10 {
 		t.Errorf("there are %d warnings, want 10", len(page.Warnings))
 	}
-	serve(t, struct{ room.Host }{x.host}).get("/v1/rooms/r/entities?component=Block").is(200, `{"timestamp":1,"items":[],"next":null}`)
+	serve(t, stub{x.host}).get("/v1/rooms/r/entities?component=Block").is(200, `{"timestamp":1,"items":[],"next":null}`)
 }
 
 func TestEntitiesOfAnEarlierMoment(t *testing.T) {

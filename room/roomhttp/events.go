@@ -25,27 +25,18 @@ func (a *api) eventOperations() []operation {
 	}}
 }
 
-// journalHost is a host that keeps a journal.
-type journalHost interface {
-	Events(ctx context.Context, after string) ([]journal.Entry, error)
-}
-
 // eventsPollInterval is the polling interval for new events.
 const eventsPollInterval = time.Second
 
 var eventID = regexp.MustCompile(`^\d{1,18}-\d{1,18}$`)
 
 func (a *api) getEvents(x *exchange) error {
-	host, ok := a.config.Host.(journalHost)
-	if !ok {
-		return problem(http.StatusNotImplemented, "this server keeps no event history")
-	}
 	last := x.header("Last-Event-ID")
 	if last != "" && !eventID.MatchString(last) {
 		return problem(http.StatusBadRequest, "Last-Event-ID is not a valid event id")
 	}
 	return a.streamPolled(x, eventsPollInterval, func(ctx context.Context) (some bool, err error) {
-		events, err := host.Events(ctx, last)
+		events, err := a.driven.Node.Events(ctx, last)
 		for _, e := range events {
 			last = e.ID
 			e.Node = cmp.Or(e.Node, a.config.Node)

@@ -15,10 +15,6 @@ import (
 )
 
 func (a *api) exportOperations() []operation {
-	host, ok := a.config.Host.(room.Exporter)
-	if !ok {
-		return nil
-	}
 	return []operation{
 		{
 			method: "GET", path: "/v1/export", id: "listExport", scope: RoomsRead,
@@ -28,14 +24,14 @@ func (a *api) exportOperations() []operation {
 				query("only", "string", "`redis` leaves out the rooms that are only in a cluster's archive, and works while that is lost."),
 			},
 			status: http.StatusOK, responseBody: asJSON(Export{}), errors: []int{http.StatusNotImplemented},
-			do: func(x *exchange) error { return a.listExport(x, host) },
+			do: a.listExport,
 		},
 		{
 			method: "GET", path: "/v1/rooms/{room}/export", id: "exportRoom", scope: RoomsRead,
 			summary: "Returns a room as a data folder holds it: its document, and a member record with its bans, grants and deletion, if any. " +
 				"Without the scope sessions the bans and grants are left out, and the header Weft-Left-Out says so if there are any.",
 			status: http.StatusOK, responseBody: asJSON(Snapshot{}), errors: []int{http.StatusNotFound, http.StatusInternalServerError},
-			do: func(x *exchange) error { return a.exportRoom(x, host) },
+			do: a.exportRoom,
 		},
 	}
 }
@@ -48,12 +44,12 @@ type Export struct {
 	Revoked  bool     `json:"revoked,omitempty" doc:"On the first page: whether there are revocations."`
 }
 
-func (a *api) listExport(x *exchange, host room.Exporter) error {
+func (a *api) listExport(x *exchange) error {
 	limit, err := x.limit()
 	if err != nil {
 		return err
 	}
-	list, err := exportList(x.text("only"), host)
+	list, err := a.exportList(x.text("only"))
 	if err != nil {
 		return err
 	}
@@ -83,19 +79,16 @@ func (a *api) listExport(x *exchange, host room.Exporter) error {
 }
 
 // exportList returns the host's list of all rooms, or of those in Redis.
-func exportList(only string, host room.Exporter) (func(context.Context, room.ListOptions) ([]string, bool, error), error) {
-	cluster, ok := host.(interface {
-		ExportIDsInRedis(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error)
-	})
+func (a *api) exportList(only string) (func(context.Context, room.ListOptions) ([]string, bool, error), error) {
 	switch {
 	case only == "":
-		return host.ExportIDs, nil
+		return a.config.Host.ExportIDs, nil
 	case only != "redis":
 		return nil, problem(http.StatusBadRequest, "only must be redis, or left out")
-	case !ok:
+	case a.driven.Cluster == nil:
 		return nil, problem(http.StatusNotImplemented, "this node has no Redis; leave out only")
 	}
-	return cluster.ExportIDsInRedis, nil
+	return a.driven.Cluster.ExportIDsInRedis, nil
 }
 
 // besideRooms tells a backup about what is not in any room. That does not concern a caller that has,
@@ -104,8 +97,8 @@ func (a *api) besideRooms(x *exchange, page *Export) (err error) {
 	if !slices.Equal(x.prefixes(x.text("prefix")), []string{""}) {
 		return nil
 	}
-	if host, ok := a.config.Host.(room.Unlister); ok {
-		if page.Unlisted, err = host.Unlisted(x.r.Context()); err != nil {
+	if a.driven.Single != nil {
+		if page.Unlisted, err = a.driven.Single.Unlisted(x.r.Context()); err != nil {
 			return err
 		}
 		page.Unlisted = slices.DeleteFunc(page.Unlisted, func(name string) bool { return !x.caller.May(RoomsRead, name) })
@@ -117,8 +110,8 @@ func (a *api) besideRooms(x *exchange, page *Export) (err error) {
 	return nil
 }
 
-func (a *api) exportRoom(x *exchange, host room.Exporter) error {
-	s, free, err := a.export(x, host)
+func (a *api) exportRoom(x *exchange) error {
+	s, free, err := a.export(x)
 	defer free()
 	if errors.Is(err, room.ErrBadSnapshot) && !errors.Is(err, room.ErrDamaged) {
 		a.config.Logger.Warn("a room cannot be exported", "room", truncate(x.room), "error", err)
@@ -140,14 +133,14 @@ func (a *api) exportRoom(x *exchange, host room.Exporter) error {
 }
 
 // export reads a room. The result counts as memory in use until free is called, even on error.
-func (a *api) export(x *exchange, host room.Exporter) (s *room.Snapshot, free func(), err error) {
+func (a *api) export(x *exchange) (s *room.Snapshot, free func(), err error) {
 	info, err := a.config.Host.Info(x.r.Context(), x.room)
 	if err != nil && !errors.Is(err, room.ErrNoRoom) {
 		return nil, func() {}, err
 	}
 	claim := a.bodies.budget.Claim(budget.Sending).For(x.caller.ID())
 	if err = grow(x, claim, int64(info.Bytes)); err == nil {
-		s, err = host.Export(x.r.Context(), x.room)
+		s, err = a.config.Host.Export(x.r.Context(), x.room)
 	}
 	if err == nil { // the size of a deleted room is known only now
 		err = grow(x, claim, int64(s.Size()-info.Bytes))

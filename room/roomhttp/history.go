@@ -106,13 +106,6 @@ type Reverted struct {
 	Skipped []string `json:"skipped" nullable:"false" doc:"The keys that were left, wholly or in part, because later work builds on them."`
 }
 
-func (a *api) history() (*history.History, error) {
-	if host, ok := a.config.Host.(room.Historian); ok {
-		return host.History()
-	}
-	return nil, history.ErrNoHistory
-}
-
 // noWait is a closed channel, for a claim that must not wait.
 var noWait = func() chan struct{} {
 	c := make(chan struct{})
@@ -140,7 +133,7 @@ func readWithinBudget[T any](a *api, x *exchange, read func() (T, error), size f
 
 // documentAt is like [api.document], for an earlier moment.
 func (a *api) documentAt(x *exchange, at history.Moment, keys ...string) (s *room.Snapshot, free func(), err error) {
-	h, err := a.history()
+	h, err := a.config.Host.History()
 	if err != nil {
 		return nil, func() {}, err
 	}
@@ -158,7 +151,7 @@ func (a *api) listHistory(x *exchange) (err error) {
 	if q.Limit, err = x.limit(); err != nil {
 		return err
 	}
-	h, err := a.history()
+	h, err := a.config.Host.History()
 	if err != nil {
 		return err
 	}
@@ -252,7 +245,7 @@ func (a *api) revertChanges(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	h, err := a.history()
+	h, err := a.config.Host.History()
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func TestRetriesChangeNothing(t *testing.T) {
 
 // saying is a host that calls a function for every event.
 type saying struct {
-	room.Host
+	stub
 	say func() error
 }
 

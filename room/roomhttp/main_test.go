@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store"
@@ -54,6 +55,11 @@ func serve(t *testing.T, host room.Host, change ...func(*Config)) *fixture {
 	t.Cleanup(server.Close)
 	return &fixture{t, host, server}
 }
+
+// stub is the base of a host that has only the methods that a test gives it.
+type stub struct{ room.Host }
+
+func (stub) Driver() driver.Host { return driver.Host{} }
 
 func (x *fixture) create(id string) {
 	x.Helper()

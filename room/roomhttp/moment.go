@@ -116,7 +116,7 @@ func (a *api) locate(x *exchange, at history.Moment) (*Point, error) {
 	if at.IsZero() {
 		return nil, nil
 	}
-	h, err := a.history()
+	h, err := a.config.Host.History()
 	if err != nil {
 		return nil, err
 	}

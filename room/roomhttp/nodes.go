@@ -9,7 +9,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 func (a *api) nodeOperations() []operation {
@@ -27,22 +27,22 @@ func (a *api) nodeOperations() []operation {
 			status:  http.StatusOK, responseBody: asJSON(map[string]Setting{}),
 			do: a.getConfig,
 		},
-		a.setNodeState("cordon", room.NodeCordoned, "Cordons a node: it takes no new partitions, and /readyz returns 503 so that load balancers send no new clients. Its partitions and sockets stay."),
-		a.setNodeState("drain", room.NodeDrained, "Drains a node: it hands its partitions over, closes its sockets gradually, and accepts no new ones. The process keeps running."),
-		a.setNodeState("uncordon", room.NodeActive, "Returns a cordoned or drained node to service."),
+		a.setNodeState("cordon", driver.NodeCordoned, "Cordons a node: it takes no new partitions, and /readyz returns 503 so that load balancers send no new clients. Its partitions and sockets stay."),
+		a.setNodeState("drain", driver.NodeDrained, "Drains a node: it hands its partitions over, closes its sockets gradually, and accepts no new ones. The process keeps running."),
+		a.setNodeState("uncordon", driver.NodeActive, "Returns a cordoned or drained node to service."),
 	}
 }
 
 // setNodeState returns the operation that sets a node's state. The response describes the node once it
 // has started the transition.
-func (a *api) setNodeState(verb string, state room.NodeState, does string) operation {
+func (a *api) setNodeState(verb string, state driver.NodeState, does string) operation {
 	return operation{
 		method: "POST", path: "/v1/nodes/{node}/" + verb, id: verb + "Node", scope: Nodes,
 		summary: does + " Identify the node by id or name. The state lasts until the process exits.",
 		status:  http.StatusOK, responseBody: asJSON(Node{}), errors: []int{http.StatusNotFound},
 		do: func(x *exchange) error {
 			node := x.r.PathValue("node")
-			if c, ok := a.config.Host.(cluster); ok {
+			if c := a.driven.Cluster; c != nil {
 				info, err := c.SetNodeState(x.r.Context(), node, state)
 				if err != nil {
 					return err
@@ -50,13 +50,9 @@ func (a *api) setNodeState(verb string, state room.NodeState, does string) opera
 				return x.send(http.StatusOK, Node(info))
 			}
 			if node != a.config.Node {
-				return room.ErrNoNode
+				return driver.ErrNoNode
 			}
-			one, ok := a.config.Host.(single)
-			if !ok {
-				return problem(http.StatusNotImplemented, "this server has no node that can be controlled")
-			}
-			if err := one.SetState(state); err != nil {
+			if err := a.driven.Single.SetState(state); err != nil {
 				return err
 			}
 			return x.send(http.StatusOK, Node(a.standaloneInfo()))
@@ -66,14 +62,14 @@ func (a *api) setNodeState(verb string, state room.NodeState, does string) opera
 
 // Node describes a node.
 type Node struct {
-	ID         string         `json:"id" doc:"Changes each time the node starts."`
-	Name       string         `json:"name"`
-	State      room.NodeState `json:"state" enum:"active,cordoned,draining,drained"`
-	Sockets    int64          `json:"sockets"`
-	Rooms      int64          `json:"rooms" doc:"Rooms in the node's memory."`
-	Partitions int            `json:"partitions" doc:"Partitions the node owns, out of 271; 0 without a cluster."`
-	Version    string         `json:"version"`
-	StartedAt  time.Time      `json:"startedAt"`
+	ID         string           `json:"id" doc:"Changes each time the node starts."`
+	Name       string           `json:"name"`
+	State      driver.NodeState `json:"state" enum:"active,cordoned,draining,drained"`
+	Sockets    int64            `json:"sockets"`
+	Rooms      int64            `json:"rooms" doc:"Rooms in the node's memory."`
+	Partitions int              `json:"partitions" doc:"Partitions the node owns, out of 271; 0 without a cluster."`
+	Version    string           `json:"version"`
+	StartedAt  time.Time        `json:"startedAt"`
 }
 
 // Setting is the value of a setting.
@@ -82,25 +78,10 @@ type Setting struct {
 	Source string `json:"source" doc:"Where it was set: a flag, a variable, a line of a file, or default."`
 }
 
-// cluster is a host with several nodes.
-type cluster interface {
-	Nodes(ctx context.Context) ([]room.NodeInfo, error)
-	SetNodeState(ctx context.Context, node string, s room.NodeState) (room.NodeInfo, error)
-}
-
-// single is a standalone host.
-type single interface {
-	State() room.NodeState
-	SetState(s room.NodeState) error
-}
-
 func (a *api) listNodes(x *exchange) error {
-	infos := []room.NodeInfo{a.standaloneInfo()}
-	if c, ok := a.config.Host.(cluster); ok {
-		var err error
-		if infos, err = c.Nodes(x.r.Context()); err != nil {
-			return err
-		}
+	infos, err := a.nodes(x.r.Context())
+	if err != nil {
+		return err
 	}
 	nodes := make([]Node, len(infos))
 	for i, info := range infos {
@@ -110,16 +91,17 @@ func (a *api) listNodes(x *exchange) error {
 	return sendPage(x, nodes, func(n Node) string { return n.ID })
 }
 
+func (a *api) nodes(ctx context.Context) ([]driver.NodeInfo, error) {
+	if a.driven.Cluster != nil {
+		return a.driven.Cluster.Nodes(ctx)
+	}
+	return []driver.NodeInfo{a.standaloneInfo()}, nil
+}
+
 // standaloneInfo describes this node when it runs standalone.
-func (a *api) standaloneInfo() room.NodeInfo {
-	n := room.NodeInfo{ID: a.config.Node, Name: a.config.Node, State: room.NodeActive, Version: a.config.Version, StartedAt: a.began}
-	if m, ok := a.config.Host.(interface{ Stats() room.Stats }); ok {
-		stats := m.Stats()
-		n.Sockets, n.Rooms = stats.Sessions, stats.Rooms
-	}
-	if one, ok := a.config.Host.(single); ok {
-		n.State = one.State()
-	}
+func (a *api) standaloneInfo() driver.NodeInfo {
+	n := driver.NodeInfo{ID: a.config.Node, Name: a.config.Node, State: a.driven.Single.State(), Version: a.config.Version, StartedAt: a.began}
+	n.Sockets, n.Rooms = a.driven.Single.Counts()
 	return n
 }
 

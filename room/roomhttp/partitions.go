@@ -1,7 +1,6 @@
 package roomhttp
 
 import (
-	"context"
 	"net/http"
 )
 
@@ -19,16 +18,10 @@ type Partitions struct {
 	Owners []*string `json:"owners" nullable:"false" doc:"The id of each partition's node, by the partition's number; null if nobody owns it now. Empty if one node has all rooms."`
 }
 
-// partitioned is a host whose rooms are distributed across nodes.
-type partitioned interface {
-	// Owners returns the id of each partition's node, empty if there is none.
-	Owners(ctx context.Context) ([]string, error)
-}
-
 func (a *api) listPartitions(x *exchange) error {
 	p := Partitions{Owners: []*string{}}
-	if host, ok := a.config.Host.(partitioned); ok {
-		owners, err := host.Owners(x.r.Context())
+	if a.driven.Cluster != nil {
+		owners, err := a.driven.Cluster.Owners(x.r.Context())
 		if err != nil {
 			return err
 		}

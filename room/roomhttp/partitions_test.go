@@ -5,18 +5,24 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room"
 )
 
 // shared is a host with two owned partitions and one without an owner.
-type shared struct{ room.Host }
+type shared struct {
+	room.Host
+	driver.Cluster
+}
+
+func (h shared) Driver() driver.Host { return driver.Host{Cluster: h} }
 
 func (shared) Owners(context.Context) ([]string, error) { return []string{"a.1", "", "b.1"}, nil }
 
 func TestPartitions(t *testing.T) {
 	x := start(t)
 	x.get("/v1/partitions").is(200, `{"owners":[]}`)
-	serve(t, shared{x.host}).get("/v1/partitions").is(200, `{"owners":["a.1",null,"b.1"]}`)
+	serve(t, shared{Host: x.host}).get("/v1/partitions").is(200, `{"owners":["a.1",null,"b.1"]}`)
 }
 
 // limited is a caller with only some scopes.

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// receipts stores texts by name, and forgets the oldest when there are many. A host with several nodes
-// implements it, so that they share them.
+// receipts stores texts by name, and forgets the oldest when there are many. The nodes of a cluster
+// share them.
 type receipts interface {
 	// SwapReceipt returns the text of name, and replaces it with text if it is expected. An empty
 	// text stands for none.

@@ -101,13 +101,9 @@ func (a *api) restoreRoom(x *exchange) error {
 // restore puts a room back to a moment or, if that is zero, to r's document.
 func (a *api) restore(x *exchange, at history.Moment, r room.Restore) (room.Restored, error) {
 	if at.IsZero() {
-		restorer, ok := a.config.Host.(room.Restorer)
-		if !ok {
-			return room.Restored{}, problem(http.StatusNotImplemented, "this server cannot restore rooms; PATCH the document instead")
-		}
-		return restorer.Restore(x.r.Context(), x.room, r)
+		return a.config.Host.Restore(x.r.Context(), x.room, r)
 	}
-	h, err := a.history()
+	h, err := a.config.Host.History()
 	if err != nil {
 		return room.Restored{}, err
 	}

@@ -55,7 +55,7 @@ func (a *api) roomOperations() []operation {
 				query("closedFor", "string", "How long nobody can join it, such as 1h, instead of a day."),
 				query("erase", "boolean", "Also removes its content, files and history for good, even if it is already deleted. No returning page brings them back."),
 			}, conditionHeaders...),
-			status: http.StatusNoContent, errors: []int{http.StatusNotFound, http.StatusNotImplemented},
+			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
 			conditional: true, keys: storedByRoom, do: a.deleteRoom,
 		},
 		{
@@ -195,11 +195,10 @@ var errUnguarded = errors.New("there is no key, or the room cannot remember it")
 
 // createOnce creates a room with a key, or does nothing and returns errUnguarded.
 func (a *api) createOnce(x *exchange, id string, s *room.Snapshot, g room.Guard) (room.Info, error) {
-	host, ok := a.config.Host.(room.Guarder)
-	if !ok || g.Key == "" {
+	if g.Key == "" {
 		return room.Info{}, errUnguarded
 	}
-	return host.CreateGuarded(x.r.Context(), id, s, g)
+	return a.config.Host.CreateGuarded(x.r.Context(), id, s, g)
 }
 
 // erases reports whether the request is for an erasure.
@@ -221,18 +220,13 @@ func (a *api) deleteRoom(x *exchange) error {
 	g.Key, g.Body = x.idempotency([]byte(what))
 	err = a.conditionally(x, func(must *int64) error {
 		g.If = must
-		host, ok := a.config.Host.(room.Guarder)
-		switch eraser, erases := a.config.Host.(room.Eraser); {
-		case x.erases() && erases:
-			return eraser.Erase(x.r.Context(), x.room, closedFor, g)
+		switch {
 		case x.erases():
-			return problem(http.StatusNotImplemented, "this server cannot erase a room; nothing has changed")
+			return a.config.Host.Erase(x.r.Context(), x.room, closedFor, g)
 		case g == room.Guard{}:
 			return a.config.Host.Delete(x.r.Context(), x.room, closedFor)
-		case !ok:
-			return problem(http.StatusBadRequest, "this server cannot delete a room with a precondition or an Idempotency-Key; leave them out")
 		}
-		return host.DeleteGuarded(x.r.Context(), x.room, closedFor, g)
+		return a.config.Host.DeleteGuarded(x.r.Context(), x.room, closedFor, g)
 	})
 	if err != nil {
 		return err

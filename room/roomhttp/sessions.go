@@ -2,7 +2,6 @@ package roomhttp
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -184,20 +183,11 @@ func (a *api) changeSession(x *exchange) error {
 	return x.send(http.StatusOK, s)
 }
 
-// roleSetter is a host whose sessions have roles.
-type roleSetter interface {
-	SetRole(ctx context.Context, room, session, role string) error
-}
-
 func (a *api) setRole(x *exchange, session, role string) error {
 	if err := rolename.Check(role); err != nil {
 		return problem(http.StatusBadRequest, "role %v", err)
 	}
-	host, ok := a.config.Host.(roleSetter)
-	if !ok {
-		return problem(http.StatusNotImplemented, "this server cannot change a session's role")
-	}
-	return host.SetRole(x.r.Context(), x.room, session, role)
+	return a.config.Host.SetRole(x.r.Context(), x.room, session, role)
 }
 
 func (a *api) endSession(x *exchange) error {

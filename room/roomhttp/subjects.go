@@ -16,9 +16,6 @@ import (
 )
 
 func (a *api) subjectOperations() []operation {
-	if a.moderator == nil {
-		return nil
-	}
 	return []operation{
 		{
 			method: "GET", path: "/v1/rooms/{room}/subjects", id: "listSubjects", scope: Sessions,
@@ -88,7 +85,7 @@ type granting struct {
 
 // moderated returns the room's measures by subject.
 func (a *api) moderated(x *exchange) (map[string]moderatedSubject, error) {
-	measures, err := a.moderator.Measures(x.r.Context(), x.room)
+	measures, err := a.config.Host.Measures(x.r.Context(), x.room)
 	all := map[string]moderatedSubject{}
 	for _, m := range measures {
 		if m.Subject == "" {
@@ -167,7 +164,7 @@ func (a *api) liftMeasure(x *exchange, ban bool) error {
 // moderate imposes a measure on the subject in the path, or lifts it.
 func (a *api) moderate(x *exchange, m room.Measure, ttl time.Duration) error {
 	m.Subject = x.r.PathValue("subject")
-	if err := a.moderator.Moderate(x.r.Context(), x.room, m, ttl); errors.Is(err, room.ErrBadMeasure) {
+	if err := a.config.Host.Moderate(x.r.Context(), x.room, m, ttl); errors.Is(err, room.ErrBadMeasure) {
 		return problem(http.StatusBadRequest, "%v", err)
 	} else if err != nil {
 		return err
@@ -178,7 +175,7 @@ func (a *api) moderate(x *exchange, m room.Measure, ttl time.Duration) error {
 
 // checkAgainstGrant refuses a change of the session in the path that its subject's grant would override.
 func (a *api) checkAgainstGrant(x *exchange, permission *room.Permission, role *string) error {
-	if a.moderator == nil || permission == nil && role == nil {
+	if permission == nil && role == nil {
 		return nil
 	}
 	s, err := a.session(x)

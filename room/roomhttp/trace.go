@@ -23,22 +23,13 @@ func (a *api) traceOperations() []operation {
 	}}
 }
 
-// tracer is a host that can trace frames.
-type tracer interface {
-	Trace(ctx context.Context, room, after string) (frames []trace.Frame, next string, err error)
-}
-
 // tracePollInterval is the polling interval for new frames.
 const tracePollInterval = 500 * time.Millisecond
 
 func (a *api) traceRoom(x *exchange) error {
-	host, ok := a.config.Host.(tracer)
-	if !ok {
-		return problem(http.StatusNotImplemented, "this server does not support tracing frames")
-	}
 	after := ""
 	return a.streamPolled(x, tracePollInterval, func(ctx context.Context) (bool, error) {
-		frames, next, err := host.Trace(ctx, x.room, after)
+		frames, next, err := a.driven.Node.Trace(ctx, x.room, after)
 		after = next
 		for _, f := range frames {
 			if f.Node == "" {

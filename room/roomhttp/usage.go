@@ -65,10 +65,8 @@ func (a *api) addStoredBytes(ctx context.Context, ids []string, to *Usage) error
 	if a.driven.Files != nil {
 		add(&to.FileBytes, a.driven.Files.StoredBytes)
 	}
-	if host, ok := a.config.Host.(room.Historian); ok {
-		if history, err := host.History(); err == nil {
-			add(&to.HistoryBytes, history.StoredBytes)
-		}
+	if history, err := a.config.Host.History(); err == nil {
+		add(&to.HistoryBytes, history.StoredBytes)
 	}
 	return g.Wait()
 }

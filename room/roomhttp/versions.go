@@ -59,7 +59,7 @@ func (a *api) saveVersion(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	h, err := a.history()
+	h, err := a.config.Host.History()
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (a *api) saveVersion(x *exchange) error {
 }
 
 func (a *api) listVersions(x *exchange) error {
-	h, err := a.history()
+	h, err := a.config.Host.History()
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (a *api) listVersions(x *exchange) error {
 }
 
 func (a *api) deleteVersion(x *exchange) error {
-	h, err := a.history()
+	h, err := a.config.Host.History()
 	if err == nil {
 		err = h.DeleteVersion(x.r.Context(), x.room, x.r.PathValue("id"))
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room"
 )
 
 // meta is what the gossip carries about a node besides its address.
@@ -20,17 +20,17 @@ type meta struct {
 	Format string `json:"format"`
 	Newest int    `json:"newest"`
 
-	Name      string         `json:"name"`
-	State     State          `json:"state"`
-	Requested room.NodeState `json:"held,omitempty"`
-	Peer      string         `json:"peer"`
-	Boot      int64          `json:"boot"` // µs since 1970
+	Name      string           `json:"name"`
+	State     State            `json:"state"`
+	Requested driver.NodeState `json:"held,omitempty"`
+	Peer      string           `json:"peer"`
+	Boot      int64            `json:"boot"` // µs since 1970
 	// Sockets is the node's approximate socket count.
 	Sockets *int64 `json:"sockets"`
 	About
 }
 
-func (m *Membership) encode(s State, requested room.NodeState, sockets int64) []byte {
+func (m *Membership) encode(s State, requested driver.NodeState, sockets int64) []byte {
 	all := meta{format.Text(m.config.Version()), m.config.Newest, m.config.Name, s, requested, m.peer, m.boot, &sockets, m.config.About()}
 	for {
 		b, err := json.Marshal(all)

@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/overload"
-	"github.com/weftsync/weft/room"
 )
 
 // Config configures [Join]. A [room.ConfigError] names the corresponding field of cluster.Config.
@@ -73,7 +73,7 @@ type Membership struct {
 
 	mu        sync.Mutex
 	state     State
-	requested room.NodeState // see [Member]
+	requested driver.NodeState // see [Member]
 	sockets   int64
 	alive     map[string]knownMember // by incarnation
 	outcome   map[string]string      // of the last round of joins, "" for success
@@ -134,7 +134,7 @@ func Join(ctx context.Context, c Config) (*Membership, error) {
 	if c.Keyring == nil && m.peer != "" && !sameMachine(m.peer, advertise.Addr()) {
 		return nil, badField("PeerAdvertise", "differs from the gossip IP address, %s: the other nodes connect there only if the gossip has a key", advertise.Addr())
 	}
-	if n := len(m.encode(Draining, room.NodeCordoned, math.MaxInt64)); n > memberlist.MetaMaxSize {
+	if n := len(m.encode(Draining, driver.NodeCordoned, math.MaxInt64)); n > memberlist.MetaMaxSize {
 		return nil, badField("NodeName", "is too long: a node's gossip metadata is limited to %d bytes, and this has %d", memberlist.MetaMaxSize, n)
 	}
 	m.memberlistLog = &logWriter{logger: c.Logger, load: c.Load}
@@ -220,8 +220,8 @@ var ErrClosed = errors.New("the node has left the gossip")
 
 // AnnounceState broadcasts the state that this node was asked to enter. It returns once the first nodes have
 // been notified, normally within half a second. After [Membership.Retire] it does nothing.
-func (m *Membership) AnnounceState(s room.NodeState) error {
-	if s == room.NodeActive {
+func (m *Membership) AnnounceState(s driver.NodeState) error {
+	if s == driver.NodeActive {
 		return m.announce(Ready, "")
 	}
 	return m.announce(Draining, s)
@@ -232,7 +232,7 @@ func (m *Membership) AnnounceState(s room.NodeState) error {
 func (m *Membership) Retire() error { return m.announce(Draining, "") }
 
 // AdvertisedState returns the state that this node advertises.
-func (m *Membership) AdvertisedState() room.NodeState {
+func (m *Membership) AdvertisedState() driver.NodeState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.alive[m.config.Incarnation].DisplayState()
@@ -248,7 +248,7 @@ func (m *Membership) About(incarnation string) About {
 	return m.alive[incarnation].About
 }
 
-func (m *Membership) announce(s State, requested room.NodeState) error {
+func (m *Membership) announce(s State, requested driver.NodeState) error {
 	m.updating.Lock()
 	defer m.updating.Unlock()
 	if m.closed {

@@ -20,8 +20,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/room"
 )
 
 // gossipNode starts a node on loopback, to be closed at the end of the test.
@@ -90,16 +90,16 @@ func TestMembersJoinAndGossipState(t *testing.T) {
 	for _, m := range []*Membership{a, b, c} {
 		awaitMembers(t, m, "a.1 joining", "b.1 joining", "c.1 joining")
 	}
-	if err := b.AnnounceState(room.NodeActive); err != nil {
+	if err := b.AnnounceState(driver.NodeActive); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range []*Membership{a, b, c} {
 		awaitMembers(t, m, "a.1 joining", "b.1 ready", "c.1 joining")
 	}
-	if err := errors.Join(b.Retire(), b.AnnounceState(room.NodeActive)); err != nil {
+	if err := errors.Join(b.Retire(), b.AnnounceState(driver.NodeActive)); err != nil {
 		t.Fatal(err)
 	}
-	if shown := b.AdvertisedState(); shown != room.NodeDraining {
+	if shown := b.AdvertisedState(); shown != driver.NodeDraining {
 		t.Fatalf("a retired node is %s again", shown)
 	}
 	for _, m := range []*Membership{a, b, c} {
@@ -123,7 +123,7 @@ func TestMembersJoinAndGossipState(t *testing.T) {
 	crashed := awaitMembers(t, a, "a.1 joining")
 	t.Logf("a heard of b's leaving within %v, and of c's crash within %v", left, crashed)
 
-	if err := b.AnnounceState(room.NodeActive); !errors.Is(err, ErrClosed) {
+	if err := b.AnnounceState(driver.NodeActive); !errors.Is(err, ErrClosed) {
 		t.Errorf("a closed node's state: %v", err)
 	}
 	for range 2 { // any number of times, in any order
@@ -153,7 +153,7 @@ func TestMemberRejoinsAsNewIncarnation(t *testing.T) {
 			if same != (again.Address() == b.Address()) {
 				t.Fatalf("back at %v, was at %v", again.Address(), b.Address())
 			}
-			if err := again.AnnounceState(room.NodeActive); err != nil {
+			if err := again.AnnounceState(driver.NodeActive); err != nil {
 				t.Fatal(err)
 			}
 			awaitMembers(t, a, "a.1 joining", "b.2 ready")
@@ -393,7 +393,7 @@ func TestMembersRejoinAfterNetworkSplit(t *testing.T) {
 	wb.up.Store(false)
 	awaitMembers(t, a, "a.1 joining")
 	awaitMembers(t, b, "b.1 joining")
-	if err := a.AnnounceState(room.NodeActive); err != nil { // nobody hears it
+	if err := a.AnnounceState(driver.NodeActive); err != nil { // nobody hears it
 		t.Fatal(err)
 	}
 	for range 12 { // more than three times rejoin, after which the dead are forgotten
@@ -501,7 +501,7 @@ func TestForgedPeerAddress(t *testing.T) {
 	a := gossipNode(t, Config{Incarnation: "a.1"})
 	b := gossipNode(t, Config{Incarnation: "b.1", PeerPort: 5, Join: []string{a.Address().String()}})
 	b.peer = "10.9.9.9:6379"
-	if err := b.AnnounceState(room.NodeActive); err != nil {
+	if err := b.AnnounceState(driver.NodeActive); err != nil {
 		t.Fatal(err)
 	}
 	awaitMembers(t, a, "a.1 joining", "b.1 ready")
@@ -531,7 +531,7 @@ func TestMembersGossipSocketCounts(t *testing.T) {
 	if len(b.Changed()) > 0 {
 		t.Error("b was woken")
 	}
-	if err := a.AnnounceState(room.NodeActive); err != nil {
+	if err := a.AnnounceState(driver.NodeActive); err != nil {
 		t.Fatal(err)
 	}
 	awaitMembers(t, b, "a.1 ready", "b.1 joining")
@@ -545,7 +545,7 @@ func TestLongNamesFitIntoTheGossip(t *testing.T) {
 	m := &Membership{config: Config{Name: strings.Repeat("n", 253), Version: func() int { return 1 }, About: func() About {
 		return About{Rooms: 1 << 30, Partitions: replog.Partitions, Version: strings.Repeat("v", 300), NoKeys: true}
 	}}, peer: "[2001:db8:1234:5678:9abc:def0:1234:5678]:65535", boot: time.Now().UnixMicro()}
-	if n := len(m.encode(Draining, room.NodeCordoned, 1<<30)); n > 512 {
+	if n := len(m.encode(Draining, driver.NodeCordoned, 1<<30)); n > 512 {
 		t.Errorf("%d bytes", n)
 	}
 }

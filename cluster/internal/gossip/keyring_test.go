@@ -6,8 +6,9 @@ import (
 	"testing"
 
 	"github.com/hashicorp/memberlist"
+
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 // Nodes keep communicating through every step of a key rotation.
@@ -27,9 +28,9 @@ func TestGossipKeysAreReplaced(t *testing.T) {
 				t.Fatal(err)
 			}
 			// This node has the current step's keys; the other may still have the previous ones.
-			shown, state := room.NodeActive, Ready
+			shown, state := driver.NodeActive, Ready
 			if ring == b {
-				shown, state = room.NodeCordoned, Draining
+				shown, state = driver.NodeCordoned, Draining
 			}
 			if err := first.AnnounceState(shown); err != nil {
 				t.Fatal(err)

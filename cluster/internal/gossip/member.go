@@ -3,7 +3,7 @@ package gossip
 import (
 	"strings"
 
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 // State is a node's role in owning partitions.
@@ -28,7 +28,7 @@ type Member struct {
 	Sockets     int64  // approximate count; -1 if not reported
 	Newest      int    // the newest version of shared formats that it reads
 	About       About
-	Requested   room.NodeState // the inactive state it was put in, if any; State is then Draining
+	Requested   driver.NodeState // the inactive state it was put in, if any; State is then Draining
 }
 
 // About holds details that a node gossips, on which no ownership depends.
@@ -47,14 +47,14 @@ type About struct {
 const shortVersion = 24
 
 // DisplayState returns the node's state for display.
-func (m Member) DisplayState() room.NodeState {
+func (m Member) DisplayState() driver.NodeState {
 	switch {
 	case m.State == Ready:
-		return room.NodeActive
-	case m.Requested == room.NodeCordoned || m.Requested == room.NodeDrained:
+		return driver.NodeActive
+	case m.Requested == driver.NodeCordoned || m.Requested == driver.NodeDrained:
 		return m.Requested
 	}
-	return room.NodeDraining
+	return driver.NodeDraining
 }
 
 // NewestOf maps each name to its member. A node that has just restarted may have two incarnations

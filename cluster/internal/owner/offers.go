@@ -4,8 +4,8 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room"
 )
 
 // offer is a partition that its owner has released to this node.
@@ -28,7 +28,7 @@ func (o *Ownership) takeOffers(ctx context.Context) {
 	var candidates []claimCandidate
 	o.mu.Lock()
 	for n, x := range o.offered {
-		if o.owned[n] == nil && !o.leaving && o.requested == room.NodeActive {
+		if o.owned[n] == nil && !o.leaving && o.requested == driver.NodeActive {
 			candidates = append(candidates, claimCandidate{partition: n, seenEpoch: strconv.FormatUint(x.epoch, 10), from: x.from})
 		}
 	}

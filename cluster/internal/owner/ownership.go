@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/ring"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room"
 )
 
 // Ownership decides which partitions this node owns. It claims unowned partitions that the ring
@@ -44,10 +44,10 @@ type Ownership struct {
 	owned     map[int]*partition
 	stopped   map[int]*stoppage
 	offered   map[int]offer
-	leaving   bool           // Drain has been called
-	requested room.NodeState // see SetState
-	rounds    int            // rounds of contend
-	since     time.Time      // when the ring last changed
+	leaving   bool             // Drain has been called
+	requested driver.NodeState // see SetState
+	rounds    int              // rounds of contend
+	since     time.Time        // when the ring last changed
 }
 
 // New returns an Ownership with no partitions, which is inactive until [Ownership.Start].
@@ -57,7 +57,7 @@ func New(l *nodeenv.Env, c Config) *Ownership {
 		woken: make(chan struct{}, 1), offers: make(chan struct{}, 1), verifyRequests: make(chan struct{}, 1), savers: flow.NewSemaphore(maxConcurrentSaves),
 		loadQueue: newLoadQueue(l.Load, flow.HalfOfProcessors()),
 		verifier:  newVerifier(l),
-		requested: room.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stoppage{}, offered: map[int]offer{},
+		requested: driver.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stoppage{}, offered: map[int]offer{},
 	}
 	o.handOvers = newHandOverSlots(l.Load, o.Partitions)
 	o.readers = newReaders(l, c.Inbox, o.requestVerify)
@@ -88,7 +88,7 @@ func (o *Ownership) Stop() { o.readers.wake() }
 func (o *Ownership) Remove() { o.readers.removeInterrupters() }
 
 // SetState sets the node's state. Only an active node accepts new partitions.
-func (o *Ownership) SetState(requested room.NodeState) {
+func (o *Ownership) SetState(requested driver.NodeState) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.requested = requested
@@ -181,7 +181,7 @@ func (o *Ownership) contend(ctx context.Context) {
 	o.mu.Lock()
 	o.rounds++
 	settled := time.Since(o.since) >= ringSettleTime
-	mayHandOver := settled && o.requested != room.NodeCordoned && !s.lastResort
+	mayHandOver := settled && o.requested != driver.NodeCordoned && !s.lastResort
 	strays := straysDue(o.rounds, o.since, o.rollbackSuspected.Load())
 	for n := range replog.Partitions {
 		should := s.owner(n, o.requiredVersionLocked(n))

@@ -36,7 +36,7 @@ type Request struct {
 	// Keys lists the keys to read or restore, or the keys that must be unchanged for a write, as
 	// canonical JSON strings; nil means all.
 	Keys []string `json:"keys,omitempty"`
-	// Whole makes a read return all that a backup needs; see room.Exporter. With [AskBans], it asks for [Answer.Removal].
+	// Whole makes a read return all that a backup needs; see room.Host.Export. With [AskBans], it asks for [Answer.Removal].
 	Whole bool `json:"whole,omitempty"`
 	// DryRun asks only what a restore or a revert would change.
 	DryRun bool `json:"dryRun,omitempty"`

@@ -135,10 +135,7 @@ func testCreateIsBroadcast(x *fixture) {
 }
 
 func testRestore(x *fixture) {
-	restorer, ok := x.host().(room.Restorer)
-	if !ok {
-		x.Skip("the host is no Restorer")
-	}
+	restorer := x.host()
 	to, err := room.ParseSnapshot([]byte(`{"timestamp":0,"state":{"same":{"n":1.0},"other":{"id":1285704473650888701,"y":2},"new":{"n":3}}}`))
 	x.must(err)
 	_, err = restorer.Restore(x.ctx, x.room, room.Restore{Document: to})
@@ -175,33 +172,29 @@ func testDelete(x *fixture) {
 }
 
 func testGuards(x *fixture) {
-	if _, ok := x.host().(room.Guarder); !ok {
-		x.Skip("the host is no Guarder")
-	}
-	host := func() room.Guarder { return x.host().(room.Guarder) }
 	create, remove := room.Guard{Key: "create"}, room.Guard{Key: "delete"}
-	x.fails(host().DeleteGuarded(x.ctx, x.room, time.Hour, remove), room.ErrNoRoom)
-	_, err := host().CreateGuarded(x.ctx, x.room, nil, create)
+	x.fails(x.host().DeleteGuarded(x.ctx, x.room, time.Hour, remove), room.ErrNoRoom)
+	_, err := x.host().CreateGuarded(x.ctx, x.room, nil, create)
 	x.must(err)
 	createsAgain := func() {
 		x.Helper()
-		if info, err := host().CreateGuarded(x.ctx, x.room, nil, create); err != nil || info.ID != x.room || info.Timestamp != 0 || info.Keys != 0 {
+		if info, err := x.host().CreateGuarded(x.ctx, x.room, nil, create); err != nil || info.ID != x.room || info.Timestamp != 0 || info.Keys != 0 {
 			x.Errorf("%+v and %v, want the first answer", info, err)
 		}
 	}
 	now := x.write(`[{"a":{"_exists":true}}]`)
 	createsAgain()
-	x.fails(host().DeleteGuarded(x.ctx, x.room, time.Hour, room.Guard{If: new(int64)}), room.ErrChanged)
-	x.fails(host().DeleteGuarded(x.ctx, x.room, time.Hour, create), room.ErrKeyReused)
+	x.fails(x.host().DeleteGuarded(x.ctx, x.room, time.Hour, room.Guard{If: new(int64)}), room.ErrChanged)
+	x.fails(x.host().DeleteGuarded(x.ctx, x.room, time.Hour, create), room.ErrKeyReused)
 	x.is(x.state(), `{"a":{"_exists":true}}`)
 	remove.If = &now
 	for range 2 {
-		x.must(host().DeleteGuarded(x.ctx, x.room, time.Hour, remove))
+		x.must(x.host().DeleteGuarded(x.ctx, x.room, time.Hour, remove))
 	}
 	createsAgain()
 	testMissing(x)
 	x.create(example)
-	x.must(host().DeleteGuarded(x.ctx, x.room, time.Hour, remove))
+	x.must(x.host().DeleteGuarded(x.ctx, x.room, time.Hour, remove))
 	x.is(x.state("a/B"), `{"a/B":{"_exists":true,"x":1}}`)
 }
 

@@ -9,11 +9,8 @@ import (
 )
 
 func testErase(x *fixture) {
-	if _, ok := x.host().(room.Eraser); !ok {
-		x.Skip("the host is no Eraser")
-	}
 	erase := func(closedFor time.Duration, g room.Guard) error {
-		return x.host().(room.Eraser).Erase(x.ctx, x.room, closedFor, g)
+		return x.host().Erase(x.ctx, x.room, closedFor, g)
 	}
 	x.fails(erase(time.Hour, room.Guard{}), room.ErrNoRoom)
 	x.create(example)

@@ -1,7 +1,6 @@
 package hosttest
 
 import (
-	"context"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -62,15 +61,11 @@ func testSessionMembers(x *fixture) {
 	want := room.SessionInfo{Room: x.room, ID: s.ID(), Client: "one", Permission: grant.Permission, Metadata: grant.Metadata, Node: info.Node}
 	x.describes(s, want)
 
-	if host, ok := x.host().(interface {
-		SetRole(ctx context.Context, room, session, role string) error
-	}); ok {
-		for _, want.Role = range []string{"student", "", "teacher"} { // the last must outlast the changes below
-			x.must(host.SetRole(x.ctx, x.room, s.ID(), want.Role))
-			x.describes(s, want)
-		}
-		x.fails(host.SetRole(x.ctx, x.room, "nobody", "teacher"), room.ErrNoSession)
+	for _, want.Role = range []string{"student", "", "teacher"} { // the last must outlast the changes below
+		x.must(x.host().SetRole(x.ctx, x.room, s.ID(), want.Role))
+		x.describes(s, want)
 	}
+	x.fails(x.host().SetRole(x.ctx, x.room, "nobody", "teacher"), room.ErrNoSession)
 	want.Metadata = json.RawMessage(`{"n":2}`)
 	x.must(x.host().SetMetadata(x.ctx, x.room, s.ID(), want.Metadata))
 	x.describes(s, want)
@@ -124,11 +119,9 @@ func testRoomMembers(x *fixture) {
 			x.Fatalf("rooms %+v, more %v, bans %+v", list, more, bans)
 		}
 		x.filled(bans[0], "")
-		if exporter, ok := host.(room.Exporter); ok {
-			whole, err := exporter.Export(x.ctx, x.room)
-			x.must(err)
-			x.same([]any{whole.Timestamp(), whole.Len(), whole.Bans()}, []any{want.Timestamp, 2, bans})
-		}
+		whole, err := host.Export(x.ctx, x.room)
+		x.must(err)
+		x.same([]any{whole.Timestamp(), whole.Len(), whole.Bans()}, []any{want.Timestamp, 2, bans})
 	}
 }
 
@@ -147,11 +140,9 @@ func testZeroArguments(x *fixture) {
 	list, _, err := x.host().List(x.ctx, all)
 	x.must(err)
 	x.same(len(list), 1)
-	if exporter, ok := x.host().(room.Exporter); ok {
-		ids, _, err := exporter.ExportIDs(x.ctx, all)
-		x.must(err)
-		x.same(ids, []string{x.room})
-	}
+	ids, _, err := x.host().ExportIDs(x.ctx, all)
+	x.must(err)
+	x.same(ids, []string{x.room})
 }
 
 func testListDeleted(x *fixture) {

@@ -12,13 +12,6 @@ import (
 )
 
 // moderator returns the next host, and skips the test if that is no moderator.
-func (x *fixture) moderator() room.Moderator {
-	m, ok := x.host().(room.Moderator)
-	if !ok {
-		x.Skip("the host is no room.Moderator")
-	}
-	return m
-}
 
 // tab is a session whose new tokens name its subject.
 type tab struct {
@@ -66,7 +59,7 @@ func testSubjectBan(x *fixture) {
 	tabs := []tab{x.tab(bob), x.tab(room.Grant{Permission: room.ReadOnly, Metadata: json.RawMessage(`{"sub":"bob"}`)})}
 	ada := x.tab(room.Grant{Subject: "ada", Permission: room.ReadWrite})
 	ban := room.Measure{Subject: "bob", Ban: true, Reason: "spam"}
-	x.must(x.moderator().Moderate(x.ctx, x.room, ban, time.Hour))
+	x.must(x.host().Moderate(x.ctx, x.room, ban, time.Hour))
 	for _, t := range tabs {
 		t.awaitClose(x, spam)
 	}
@@ -78,7 +71,7 @@ func testSubjectBan(x *fixture) {
 	ada.refresh("bob")
 	ada.awaitClose(x, spam)
 
-	list, err := x.moderator().Measures(x.ctx, x.room)
+	list, err := x.host().Measures(x.ctx, x.room)
 	if err != nil || len(list) != 1 {
 		x.Fatalf("%+v, %v", list, err)
 	}
@@ -87,7 +80,7 @@ func testSubjectBan(x *fixture) {
 	clients, err := x.host().Bans(x.ctx, x.room)
 	x.must(err)
 	x.same(len(clients), 0)
-	x.must(x.moderator().Moderate(x.ctx, x.room, ban, 0))
+	x.must(x.host().Moderate(x.ctx, x.room, ban, 0))
 	x.same(x.tab(bob).writes(x), true)
 }
 
@@ -97,7 +90,7 @@ func testSubjectGrant(x *fixture) {
 	first := x.tab(bob)
 	want, err := first.Info()
 	x.must(err)
-	x.must(x.moderator().Moderate(x.ctx, x.room, mute, time.Hour))
+	x.must(x.host().Moderate(x.ctx, x.room, mute, time.Hour))
 	want.Subject, want.Permission = "bob", room.ReadOnly
 	x.describes(first, want)
 
@@ -109,23 +102,23 @@ func testSubjectGrant(x *fixture) {
 	x.must(x.host().SetMetadata(x.ctx, x.room, first.ID(), nil)) // must not make the grant the session's own
 	second := x.tab(bob)
 	x.same([]bool{first.writes(x), second.writes(x)}, []bool{false, false})
-	x.must(x.moderator().Moderate(x.ctx, x.room, mute, 0))
+	x.must(x.host().Moderate(x.ctx, x.room, mute, 0))
 	x.same([]bool{first.writes(x), second.writes(x)}, []bool{true, true})
 
 	// The filter makes a session's own node leave out a reader's edits, so that node must learn of each change.
-	x.must(x.moderator().Moderate(x.ctx, x.room, mute, 20*time.Millisecond))
+	x.must(x.host().Moderate(x.ctx, x.room, mute, 20*time.Millisecond))
 	poll.Until(x, "the end of the grant", func() bool {
-		list, err := x.moderator().Measures(x.ctx, x.room)
+		list, err := x.host().Measures(x.ctx, x.room)
 		return err == nil && len(list) == 0
 	})
 	x.same(first.writes(x), true)
-	x.must(x.moderator().Moderate(x.ctx, x.room, room.Measure{Subject: "guest", Permission: room.ReadWrite}, time.Hour))
+	x.must(x.host().Moderate(x.ctx, x.room, room.Measure{Subject: "guest", Permission: room.ReadWrite}, time.Hour))
 	x.same(x.tab(room.Grant{Subject: "guest", Permission: room.ReadOnly}).writes(x), true)
 
 	for _, bad := range []room.Measure{
 		{Ban: true}, {Subject: "bob"}, {Subject: "bob", Permission: "write"}, {Client: "bob", Permission: room.ReadOnly},
 		{Subject: "bob", Ban: true, Permission: room.ReadOnly}, {Subject: "\xff", Ban: true}, {Subject: "bob", Role: new("\x00")},
 	} {
-		x.fails(x.moderator().Moderate(x.ctx, x.room, bad, time.Hour), room.ErrBadMeasure)
+		x.fails(x.host().Moderate(x.ctx, x.room, bad, time.Hour), room.ErrBadMeasure)
 	}
 }

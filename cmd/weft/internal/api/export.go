@@ -22,7 +22,7 @@ func (c *Client) firstPage(ctx context.Context) (p exportPage, err error) {
 	return p, err
 }
 
-// ExportIDs implements [room.Exporter].
+// ExportIDs implements [room.Host].
 func (c *Client) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
 	var p exportPage
 	err = c.get(ctx, "/export", o, &p)
@@ -44,7 +44,7 @@ func (c *Client) Unlisted(ctx context.Context) ([]string, error) {
 	return p.Unlisted, err
 }
 
-// Export implements [room.Exporter]. If the bans cannot be read, it returns the rest of the room
+// Export implements [room.Host]. If the bans cannot be read, it returns the rest of the room
 // together with an error.
 func (c *Client) Export(ctx context.Context, id string) (*room.Snapshot, error) {
 	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: Path("rooms", id, "export"), Retry: true})

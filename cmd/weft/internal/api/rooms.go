@@ -110,7 +110,7 @@ func (c *Client) Create(ctx context.Context, id string, s *room.Snapshot) (info 
 	})
 }
 
-// Restore implements [room.Restorer] for a document and a dry run.
+// Restore implements [room.Host] for a document and a dry run.
 func (c *Client) Restore(ctx context.Context, id string, r room.Restore) (done room.Restored, err error) {
 	body := bytes.NewBufferString(`{"dryRun":` + strconv.FormatBool(r.DryRun) + `,"document":`)
 	if _, err := r.Document.WithBooleanExists().WriteTo(body); err != nil {

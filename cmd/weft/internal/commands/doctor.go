@@ -22,6 +22,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/server"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/internal/assembly"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/roomhttp"
@@ -209,12 +210,12 @@ func (o *doctorOptions) get(ctx context.Context, path string) (*http.Response, e
 // anyActive asks the API whether any node accepts new clients, and lists the nodes that do not, and the archive's
 // problems.
 func (o *doctorOptions) anyActive(ctx context.Context) (ready bool, notes []string, err error) {
-	var nodes page[room.NodeInfo]
+	var nodes page[driver.NodeInfo]
 	if _, err := o.server.JSON(ctx, client.Request{Method: http.MethodGet, Path: "/nodes"}, &nodes); err != nil {
 		return false, nil, err
 	}
 	for _, n := range nodes.Items {
-		if n.State == room.NodeActive {
+		if n.State == driver.NodeActive {
 			ready = true
 		} else {
 			notes = append(notes, fmt.Sprintf("node %s is %s: run weft uncordon to return it to service", printable(n.Name), n.State))

@@ -282,7 +282,7 @@ func (p *place) sourceAt(ctx context.Context, e pastState, out io.Writer) (from 
 	return from, func() error { closeArchive(); return nil }, nil
 }
 
-// exportFunc is a [room.Exporter] that cannot list its rooms.
+// exportFunc is a [transfer.Exporter] that cannot list its rooms.
 type exportFunc func(ctx context.Context, id string) (*room.Snapshot, error)
 
 func (f exportFunc) Export(ctx context.Context, id string) (*room.Snapshot, error) { return f(ctx, id) }

@@ -13,8 +13,8 @@ import (
 
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/trace"
-	"github.com/weftsync/weft/room"
 )
 
 func (p program) nodes() cli.Command {
@@ -24,9 +24,9 @@ func (p program) nodes() cli.Command {
 		if err != nil {
 			return err
 		}
-		return printList(p, &r, nodes, []string{"NODE", "STATE", "SOCKETS", "ROOMS", "PARTITIONS", "STARTED", "VERSION"}, rowOf(func(n room.NodeInfo) []cell {
+		return printList(p, &r, nodes, []string{"NODE", "STATE", "SOCKETS", "ROOMS", "PARTITIONS", "STARTED", "VERSION"}, rowOf(func(n driver.NodeInfo) []cell {
 			color := yellow
-			if n.State == room.NodeActive {
+			if n.State == driver.NodeActive {
 				color = green
 			}
 			return []cell{{text: printable(n.Name)}, {text: string(n.State), color: color}, number(n.Sockets), number(n.Rooms), number(n.Partitions), {text: ago(&n.StartedAt)}, {text: n.Version}}
@@ -55,7 +55,7 @@ func (p program) running() cli.Command {
 func (p program) setNodeState(verb, usage string) cli.Command {
 	var r remote
 	return p.remote(verb, "NODE", usage, nil, &r, func(ctx context.Context, args []string) error {
-		var n room.NodeInfo
+		var n driver.NodeInfo
 		if printed, err := p.call(ctx, &r, client.Request{Method: http.MethodPost, Path: client.Path("nodes", args[0], verb)}, &n); err != nil || printed {
 			return err
 		}

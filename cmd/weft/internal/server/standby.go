@@ -16,7 +16,7 @@ import (
 // standby stands in for the rooms of a node that is ready before it has the archive. An authorized request triggers the
 // takeover, and waits until the rooms are open. The gates bound the requests that wait. A nil standby makes no offer.
 type standby struct {
-	driver.Driven
+	rules   *room.Rules
 	current atomic.Pointer[offer]
 	rooms   atomic.Pointer[room.Manager]
 	revoked *revoke.List // set before rooms
@@ -28,17 +28,15 @@ type offer struct {
 	over   chan struct{}
 }
 
-func newStandby(c room.Config) *standby {
-	b := new(standby)
-	b.Driven = driver.NewDriven(func() driver.Host {
-		host := driver.Host{Rules: c.Rules}
-		if rooms := b.rooms.Load(); rooms != nil {
-			open, _ := driver.HostOf(rooms)
-			host.Requests = open.Requests
-		}
-		return host
-	})
-	return b
+func newStandby(c room.Config) *standby { return &standby{rules: c.Rules} }
+
+// Driver gives the socket server the rules, and the requests once the rooms are open.
+func (b *standby) Driver() driver.Host {
+	host := driver.Host{Rules: b.rules}
+	if rooms := b.rooms.Load(); rooms != nil {
+		host.Requests = rooms.Driver().Requests
+	}
+	return host
 }
 
 // offer begins an offer. The context that it returns ends with the first requestRooms.

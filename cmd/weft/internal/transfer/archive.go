@@ -21,7 +21,7 @@ func FromArchive(a *archive.Archive) Source {
 	return Source{from, revoke.New(from), storedFiles(filestore.Of(a), erasureIn(from.Export))}
 }
 
-// archived adapts an archive to [room.Exporter] and [revoke.Memos].
+// archived adapts an archive to [Exporter] and [revoke.Memos].
 type archived struct {
 	archive *archive.Archive
 	log     *archiveLog

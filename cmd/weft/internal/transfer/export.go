@@ -103,7 +103,7 @@ func (j *Job) exportRooms(ctx context.Context, from Source, ids []string, to *ex
 
 // fallback lists the rooms in Redis once a cluster has failed to list all of them.
 type fallback struct {
-	room.Exporter
+	Exporter
 	missing error       // that failure
 	unread  atomic.Bool // a cluster that this process has joined could not read its archive
 }

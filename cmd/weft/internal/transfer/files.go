@@ -34,7 +34,10 @@ func FilesAt(rooms Rooms) *Files {
 	if c, ok := rooms.(*api.Client); ok {
 		return &Files{c.RoomsWithFiles, func(_ context.Context, id string) (roomFiles, error) { return c.FilesOf(id), nil }}
 	}
-	host, _ := driver.HostOf(rooms)
+	var host driver.Host
+	if local, ok := rooms.(room.Host); ok {
+		host = local.Driver()
+	}
 	if host.Files == nil {
 		return nil
 	}

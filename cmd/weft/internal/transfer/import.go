@@ -14,9 +14,9 @@ import (
 // Rooms is a collection of rooms. Its methods match those of [room.Host], and changes are durable
 // once they return.
 type Rooms interface {
-	room.Exporter
-	room.Restorer
+	Exporter
 	room.Moderator
+	Restore(ctx context.Context, room string, r room.Restore) (room.Restored, error)
 	Document(ctx context.Context, room string, keys ...string) (*room.Snapshot, error)
 	Create(ctx context.Context, room string, s *room.Snapshot) (room.Info, error)
 	Delete(ctx context.Context, room string, closedFor time.Duration) error

@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Restore makes a room's document match a snapshot; see [room.Restorer]. It creates the room if
+// Restore makes a room's document match a snapshot; see [room.Host.Restore]. It creates the room if
 // needed. A damaged room always counts as restored, and its dry run counts the whole document as new.
 func Restore(ctx context.Context, to Rooms, id string, r room.Restore) (Result, room.Restored, error) {
 	_, err := to.Document(ctx, id, "") // the restore reports any other failure

@@ -13,11 +13,17 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
+// Exporter lists and reads all that a place stores, as a [room.Host] does.
+type Exporter interface {
+	ExportIDs(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error)
+	Export(ctx context.Context, room string) (*room.Snapshot, error)
+}
+
 // Source is where rooms come from.
 type Source struct {
 	// Exporter may also be a [room.Unlister]. Its Export returns both a snapshot and an error if it
 	// can read only part of a room.
-	room.Exporter
+	Exporter
 	Revocations Revocations
 	Files       *Files // nil if the source keeps none
 }
@@ -70,10 +76,10 @@ func FromFolder(f *store.Folder) Source {
 // FromFile returns a source of the room in a view from [store.OpenRoomFile], and of nothing else in
 // the folder around it.
 func FromFile(f *store.Folder) Source {
-	return Source{struct{ room.Exporter }{folder{f, f.Rooms()}}, revoke.New(nil), FromFolder(f).Files.only(f.Rooms())}
+	return Source{struct{ Exporter }{folder{f, f.Rooms()}}, revoke.New(nil), FromFolder(f).Files.only(f.Rooms())}
 }
 
-// folder adapts a folder to [room.Exporter] and [revoke.Memos].
+// folder adapts a folder to [Exporter] and [revoke.Memos].
 type folder struct {
 	*store.Folder
 	ids []string
