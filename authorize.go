@@ -8,7 +8,6 @@ import (
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/transient"
-	"github.com/weftsync/weft/room"
 )
 
 // errorsAsRefusals turns the errors of an application's authorizer into refusals, unless they mean that it could not
@@ -24,6 +23,6 @@ func errorsAsRefusals(authorize authz.AuthorizerFunc) authz.AuthorizerFunc {
 		if err == nil || denied || undecided {
 			return grant, err
 		}
-		return Grant{}, fmt.Errorf("%w: %w", authz.Deny(room.ClientReason(err)), err)
+		return Grant{}, fmt.Errorf("%w: %w", authz.Deny(driver.ClientReason(err)), err)
 	}
 }

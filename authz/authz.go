@@ -27,6 +27,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
@@ -157,7 +158,7 @@ func CheckToken(token string) error {
 	switch {
 	case token == "":
 		return badToken(reasonNoToken)
-	case len(token) > room.MaxToken:
+	case len(token) > driver.MaxToken:
 		return badToken(reasonLongToken)
 	}
 	return nil

@@ -108,7 +108,7 @@ func (n *Node) readCold(ctx context.Context, id string, q *request.Request) (*re
 	if err != nil {
 		return nil, archiveUnreadError(err)
 	}
-	effects := engine.NewState(s, n.config.Limits).Apply(engine.Event{Kind: engine.Asked, Request: q, Now: room.Clock(n.Now())})
+	effects := engine.NewState(s, n.config.Limits).Apply(engine.Event{Kind: engine.Asked, Request: q, Now: meta.Clock(n.Now())})
 	a := effects[len(effects)-1].Answer
 	return a, a.Err()
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
@@ -19,7 +20,7 @@ import (
 
 func TestNodeWithoutTheArchiveIsFirstOnAnEmptiedRedis(t *testing.T) {
 	s, ctx := newTestBackends(t), t.Context()
-	rooms := map[string]int64{"untouched": 7, "viewed": 7, "behind": 7, "level": 2, "past": 1, "put": 7, "late": room.Clock(time.Now())}
+	rooms := map[string]int64{"untouched": 7, "viewed": 7, "behind": 7, "level": 2, "past": 1, "put": 7, "late": meta.Clock(time.Now())}
 	for id, timestamp := range rooms {
 		check(t, s.direct.Save(ctx, id, oneKey(t, "kept/N", timestamp)))
 	}

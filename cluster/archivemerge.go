@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -127,7 +128,7 @@ func missingFrom(s, archived *room.Snapshot) (*room.Snapshot, error) {
 	if len(rest.State) == 0 {
 		return nil, nil
 	}
-	rest.Timestamp = max(rest.Timestamp, s.Timestamp()+1, room.Clock(time.Now()))
+	rest.Timestamp = max(rest.Timestamp, s.Timestamp()+1, meta.Clock(time.Now()))
 	for _, f := range s.Forgotten() {
 		rest.Timestamp = max(rest.Timestamp, f.Before)
 	}

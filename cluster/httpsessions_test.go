@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/roomhttp"
 )
@@ -43,7 +44,7 @@ func TestSessionsAPIWorksOnAnyNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var list struct{ Items []roomhttp.Session }
+	var list struct{ Items []apiv1.Session }
 	if err := json.Unmarshal([]byte(do(1, "GET", "/sessions", "", 200)), &list); err != nil || len(list.Items) != 1 || list.Items[0].Node != "a" {
 		t.Fatalf("%+v, %v", list, err)
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/room"
 )
 
 // An operator requests a state for a node through Redis, from any other node. The node polls the
@@ -160,7 +159,7 @@ func newStateChange(ctx context.Context, i *incarnation, requested driver.NodeSt
 				return
 			}
 		}
-		i.edge.CloseVisible(ctx, room.CloseDrained)
+		i.edge.CloseVisible(ctx, driver.CloseDrained)
 	}()
 	return h
 }

@@ -104,14 +104,14 @@ func TestDrainedNodeHandsOverAndStaysInCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	setNodeState(t, b, a.current.Load().ID, driver.NodeDrained)
-	if c := poll.Receive(t, "the socket to close", socket.closed); c != room.CloseDrained {
+	if c := poll.Receive(t, "the socket to close", socket.closed); c != driver.CloseDrained {
 		t.Errorf("closed with %v", c)
 	}
 	poll.Until(t, "a to be drained", func() bool {
 		info, err := b.findNode(t.Context(), "a")
 		return err == nil && info.State == driver.NodeDrained && partitionsOf(a) == 0 && partitionsOf(b) == replog.Partitions
 	})
-	if _, err := enter(t, a, "r"); !errors.Is(err, room.ErrDrained) {
+	if _, err := enter(t, a, "r"); !errors.Is(err, driver.ErrDrained) {
 		t.Errorf("another socket gets %v", err)
 	}
 	if _, err := a.Info(t.Context(), "r"); err != nil { // it answers for every room

@@ -124,7 +124,7 @@ func TestAPIBringsNoRoomIntoAShortRedis(t *testing.T) {
 func TestRoomThatOnlyABackendHasJoinedGoesCold(t *testing.T) {
 	s := newTestBackends(t)
 	n := s.node("a", idlesQuickly)
-	visitor, err := n.Connect(t.Context(), "r", room.ConnectOptions{ID: room.NewHiddenSessionID(), Socket: deafSocket{}, Client: "backend"})
+	visitor, err := n.Connect(t.Context(), "r", room.ConnectOptions{ID: driver.NewHiddenSessionID(), Socket: deafSocket{}, Client: "backend"})
 	check(t, err)
 	_, err = n.Create(t.Context(), "r", bulkRoom(t, 100))
 	check(t, err)

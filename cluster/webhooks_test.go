@@ -17,6 +17,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -206,7 +207,7 @@ func TestWebhooksOfOtherNodes(t *testing.T) {
 		b.clients.Storing.AddHook(told)
 
 		given := webhook.Parked{State: webhook.Failed, Next: time.Now().Add(time.Hour), Event: webhook.Event{
-			Room: r.id, Notice: room.Notice{Kind: room.SessionLeft, Session: &room.SessionInfo{Client: "ada"}, Sequence: room.Clock(time.Now()) + 1_000_000},
+			Room: r.id, Notice: room.Notice{Kind: room.SessionLeft, Session: &room.SessionInfo{Client: "ada"}, Sequence: meta.Clock(time.Now()) + 1_000_000},
 		}}
 		check(t, a.WebhookQueues()[p].Park(ctx, (&webhook.Endpoint{URL: app.URL}).Name(), given))
 		desk := webhook.Desk{Sender: sender, Queues: r.replays.WebhookQueues}

@@ -24,7 +24,7 @@ var layers = []string{
 	"internal/engine/request",
 	"internal/engine/output",
 	"internal/engine internal/search",
-	"internal/ driver pacing wal writebehind",
+	"internal/ apiv1 driver pacing wal writebehind",
 	"room/history",
 	"room",
 	"internal/ filehttp inflight roomfile testutil/hosttest room/ rulesfile webhook",

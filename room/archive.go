@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/writebehind"
@@ -15,8 +16,8 @@ import (
 // Change is one step of a document's history. Its fields are:
 //
 //	Before, Timestamp int64      // of the document before and after
-//	Time              int64      // a [Clock] value
-//	Kind              ChangeKind
+//	Time              int64      // in 10 µs since 1970
+//	Kind              ChangeKind // "edit", "resent", "restore", "revert", "import", "delete" or "erase"
 //	Client, Subject   string
 //	User              string     // the subject for which a backend has acted, if it named one
 //	Patches           []byte     // as they were applied; nil if the change cannot be replayed
@@ -33,9 +34,6 @@ import (
 //	// Replaced counts the components that a change without patches has created and deleted.
 //	Replaced() (created, deleted int)
 type Change = document.Change
-
-// ChangeKind says what made a change: "edit", "resent", "restore", "revert", "import", "delete" or "erase".
-type ChangeKind = document.ChangeKind
 
 // ArchiveStatus says how far a node's rooms are archived.
 type ArchiveStatus struct {
@@ -86,15 +84,9 @@ type Progress struct {
 	Leaving bool
 }
 
-// Purger is a [Storage] that may have earlier copies of a room.
-type Purger interface {
-	// Purge removes them. It is called once an erased room has been saved.
-	Purge(ctx context.Context, room string) error
-}
-
 var ()
 
-// Erase implements [Host]. It saves the erased room, and then removes earlier copies from a [Purger] and from
+// Erase implements [Host]. It saves the erased room, and then removes earlier copies from the storage and from
 // the write-ahead log.
 func (m *Manager) Erase(ctx context.Context, id string, closedFor time.Duration, g Guard) error {
 	_, err := m.Driver().Erase(ctx, id, closedFor, request.Guard(g))
@@ -111,7 +103,7 @@ func (m *Manager) Erase(ctx context.Context, id string, closedFor time.Duration,
 		err = r.commit(ctx)
 	}
 	if err == nil {
-		if storage, ok := r.config.Storage.(Purger); ok {
+		if storage, ok := r.config.Storage.(driver.Purger); ok {
 			err = storage.Purge(ctx, id)
 		}
 		err = errors.Join(err, m.wal.purge(ctx, id))

@@ -14,8 +14,8 @@ func TestAliasesDocumentTheirMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, v := range []any{
-		Ban{}, DocumentPatch{}, Forgotten{}, Grant{}, Info{}, Limits{}, Notice{}, Restored{}, SessionInfo{}, TokenRefresh{}, Written{},
-		Cause(""), Change{}, ChangeKind(""), NoticeKind(""), Page{}, PageParser{}, Permission(""), Snapshot{},
+		Ban{}, DocumentPatch{}, Grant{}, Info{}, Limits{}, Notice{}, Restored{}, SessionInfo{}, TokenRefresh{},
+		Change{}, ListOptions{}, NoticeKind(""), Permission(""), Snapshot{},
 	} {
 		alias := reflect.TypeOf(v)
 		comment := regexp.MustCompile(`(?m)^type ` + alias.Name() + ` = .*\n((?: .*\n|\n)*)`).FindSubmatch(all)

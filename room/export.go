@@ -6,12 +6,6 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 )
 
-// Unlister is a [Lister] that can tell what its list leaves out.
-type Unlister interface {
-	// Unlisted names stored data that looks like a room but is not listed, such as a link.
-	Unlisted(ctx context.Context) ([]string, error)
-}
-
 // ExportIDs implements [Host].
 func (m *Manager) ExportIDs(ctx context.Context, o ListOptions) (ids []string, more bool, err error) {
 	limit := driver.PageSize(o.Limit)
@@ -19,9 +13,9 @@ func (m *Manager) ExportIDs(ctx context.Context, o ListOptions) (ids []string, m
 	return ids[:min(len(ids), limit)], more, err
 }
 
-// Unlisted names what the storage leaves out of its list, if that is an [Unlister].
+// Unlisted names what the storage leaves out of its list, such as links.
 func (m *Manager) Unlisted(ctx context.Context) ([]string, error) {
-	if storage, ok := m.config.Storage.(Unlister); ok {
+	if storage, ok := m.config.Storage.(driver.Unlister); ok {
 		return storage.Unlisted(ctx)
 	}
 	return nil, nil

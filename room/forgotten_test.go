@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 func reconnectAt(last any) string {
@@ -18,7 +20,7 @@ func TestRoomResumesAfterForgottenRange(t *testing.T) {
 		a, as := connect(t, m, "r", "alice", ReadWrite)
 		as.take()
 		receive(a, reconnectAt(5))
-		at := Clock(time.Now())
+		at := meta.Clock(time.Now())
 		wantSent(t, as, `{"type":"resync","since":0}`, `{"type":"synced","timestamp":0}`)
 		receive(a, put)
 		r, _ := m.Existing("r")

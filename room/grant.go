@@ -55,13 +55,6 @@ type TokenRefresh = driver.TokenRefresh
 // token is retried.
 var ErrUndecided = driver.ErrUndecided
 
-// MaxToken is the maximum size of a new token in bytes: 16 KiB.
-const MaxToken = driver.MaxToken
-
-// ClientReason returns the text to show a client for an authorizer's error: the result of a
-// ClientReason() string method on an error in the chain, or else a text that reveals nothing.
-func ClientReason(err error) string { return driver.ClientReason(err) }
-
 // PatchFilter vets a session's change to its room's document before anyone else sees it:
 //
 //	func(ctx context.Context, s SessionInfo, patches json.RawMessage) (json.RawMessage, error)

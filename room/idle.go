@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -69,6 +70,6 @@ func (r *Room) disconnectAll(c protocol.Close) {
 	r.drainGatesLocked()
 	for _, s := range slices.Clone(r.order) {
 		s.Socket.Close(c)
-		r.leaveLocked(s, CauseOf(c))
+		r.leaveLocked(s, engine.CauseOf(c))
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room/protocol"
@@ -28,7 +29,7 @@ func (m *Manager) Driver() driver.Host {
 // doRequest sends a request to a room, loading the room if necessary. If the request may change the
 // room, ask returns only once the change is durable.
 func (m *Manager) doRequest(ctx context.Context, id string, r *request.Request) (*request.Answer, error) {
-	if storage, knows := m.config.Storage.(Spacious); knows && r.TakesSpace() && !storage.HasSpace(int64(len(r.Text))) {
+	if storage, knows := m.config.Storage.(driver.Spacious); knows && r.TakesSpace() && !storage.HasSpace(int64(len(r.Text))) {
 		return nil, ErrNoSpace
 	}
 	why := toOpen
@@ -75,7 +76,7 @@ func (r *Room) doRequestLocked(q *request.Request) *request.Answer {
 		return nil
 	}
 	r.answer, r.used = nil, true
-	r.applyLocked(&engine.Event{Kind: engine.Asked, Request: q, Now: Clock(time.Now())})
+	r.applyLocked(&engine.Event{Kind: engine.Asked, Request: q, Now: meta.Clock(time.Now())})
 	if r.answer == nil { // the engine panicked
 		return &request.Answer{Refused: request.RoomFailed}
 	}

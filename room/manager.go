@@ -309,7 +309,7 @@ func (m *Manager) Connect(ctx context.Context, id string, o ConnectOptions) (Ses
 			return nil, err
 		}
 		s, err := r.Connect(o)
-		if !errors.Is(err, ErrClosed) || errors.Is(err, ErrDrained) {
+		if !errors.Is(err, ErrClosed) || errors.Is(err, driver.ErrDrained) {
 			return s, err
 		}
 		// The room was evicted in the meantime. The next call reloads it or finds the manager

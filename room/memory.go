@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
@@ -21,7 +22,7 @@ func (r *Room) updateFootprint() { r.weight.Set(r.config.Budget, driver.Footprin
 func (r *Room) grewLocked(s *subscriber, bytes int) {
 	if bytes != 0 && r.config.Budget.Grew(&s.growth, bytes) && !s.closed {
 		r.closeLocked(s, wire.CloseNoMemory)
-		r.leaveLocked(s, CauseLimit)
+		r.leaveLocked(s, engine.CauseLimit)
 	}
 }
 
@@ -45,12 +46,6 @@ func (r *Room) idleTimeout() time.Duration {
 type Sizer interface {
 	// StoredSize estimates how many bytes Load reads for a room.
 	StoredSize(room string) int64
-}
-
-// Spacious is a [Storage] that can report whether it has space for the given bytes beyond what
-// clients may still need. If it does not, all but small backend writes fail with [ErrNoSpace].
-type Spacious interface {
-	HasSpace(bytes int64) bool
 }
 
 // purpose is why a room is read, which decides what memory it needs.

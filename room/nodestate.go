@@ -9,17 +9,10 @@ import (
 	"sync/atomic"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/trace"
-	"github.com/weftsync/weft/room/protocol"
 )
-
-// ErrDrained means that the node was told to accept no sockets. It wraps [ErrClosed], so the client
-// tries another node.
-var ErrDrained = fmt.Errorf("the node is drained: %w", ErrClosed)
-
-// CloseDrained is sent to sockets that should move to another node.
-var CloseDrained = protocol.Close{Code: protocol.CloseRestart.Code, Reason: "this node is being drained; connect again"}
 
 // requestedState is the node state that was set on a manager.
 type requestedState struct {
@@ -110,7 +103,7 @@ func (m *Manager) drain(ctx context.Context) {
 	for _, r := range m.live() {
 		for _, s := range r.Sessions() {
 			if !s.Hidden() {
-				open = append(open, func() { _ = r.disconnect(s.ID, CloseDrained, CauseOf(CloseDrained)) }) // fails only if the session has left
+				open = append(open, func() { _ = r.disconnect(s.ID, driver.CloseDrained, engine.CauseOf(driver.CloseDrained)) }) // fails only if the session has left
 			}
 		}
 	}

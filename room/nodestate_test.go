@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // causes counts why sessions have left.
 type causes struct {
 	mu    sync.Mutex
-	count map[Cause]int
+	count map[engine.Cause]int
 }
 
 func (*causes) Begin(string) (NoticeMark, []SessionInfo) { return NoticeMark{}, nil }
@@ -33,7 +34,7 @@ func (c *causes) Append(_ string, _ NoticeMark, notices []Notice) {
 
 func TestOneNodeIsDrained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		left := &causes{count: map[Cause]int{}}
+		left := &causes{count: map[engine.Cause]int{}}
 		m := NewManager(Config{DrainRate: 10, Notices: left})
 		defer func() { _ = m.CloseAll(t.Context(), protocol.CloseRestart) }()
 		var sockets []*fakeSocket
@@ -57,7 +58,7 @@ func TestOneNodeIsDrained(t *testing.T) {
 		if r, _ := m.Existing("r"); m.State() != driver.NodeDraining || r.SessionCount() < 5 || r.SessionCount() > 15 {
 			t.Errorf("%s, and %d sockets after a second", m.State(), r.SessionCount())
 		}
-		if _, err := m.Connect(t.Context(), "r", ConnectOptions{Socket: sockets[0]}); !errors.Is(err, ErrDrained) {
+		if _, err := m.Connect(t.Context(), "r", ConnectOptions{Socket: sockets[0]}); !errors.Is(err, driver.ErrDrained) {
 			t.Errorf("another socket gets %v", err)
 		}
 		time.Sleep(2 * time.Second)
@@ -65,7 +66,7 @@ func TestOneNodeIsDrained(t *testing.T) {
 			t.Errorf("%s, and %d sockets at the end", m.State(), r.SessionCount())
 		}
 		left.mu.Lock()
-		if !maps.Equal(left.count, map[Cause]int{CauseDrained: 21}) {
+		if !maps.Equal(left.count, map[engine.Cause]int{engine.CauseDrained: 21}) {
 			t.Errorf("leave causes = %v", left.count)
 		}
 		left.mu.Unlock()

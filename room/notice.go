@@ -3,7 +3,6 @@ package room
 import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // Notice is a room event of interest to a backend. Hidden sessions produce none. Its fields are:
@@ -12,21 +11,12 @@ import (
 //	Sequence   int64        // increases with each of a room's notices, with gaps; never reset
 //	At         int64        // time of the event in 10 µs since 1970; 0 if unknown
 //	Session    *SessionInfo // the session that joined or left
-//	Cause      Cause        // for SessionLeft
+//	Cause      Cause        // for SessionLeft: a string such as "closed", "kicked" or "timeout"
 //	From, To   int64        // the document's timestamps before and after the changes
 //	Authors    *Authors     // who made the changes; nil if an earlier release has queued the notice
 //	Sessions   int          // in the room after the event
 //	Unreported int          // joins since the previous notice that exceeded the rate limit
 type Notice = engine.Notice
-
-// Authors names who made the changes of a [Notice]. It must not be modified. Its fields are:
-//
-//	List []Author // each author once, with the client used last; the last editor is first
-//	More bool     // there may have been others: the list was full, or they are not known
-type Authors = meta.Authors
-
-// Author is who made a change. Its fields are the strings Subject, User and Client, as in a [Change].
-type Author = meta.Author
 
 // NoticeKind is a string that names the type of a notice.
 type NoticeKind = engine.NoticeKind
@@ -47,20 +37,3 @@ const (
 // NoticeMark records a room's progress in producing notices. A [NoticeLog] stores it, as JSON for
 // example. The zero value means that the room has produced none.
 type NoticeMark = meta.NoticeMark
-
-// Cause is a string that says why a session has left.
-type Cause = engine.Cause
-
-// The causes.
-const (
-	CauseClosed   Cause = engine.CauseClosed   // by the client, or unknown
-	CauseKicked   Cause = engine.CauseKicked   // by the application: disconnected, banned, or the room was deleted
-	CauseRefused  Cause = engine.CauseRefused  // malformed message, or a token that is no longer valid
-	CauseTimeout  Cause = engine.CauseTimeout  // the client did not answer
-	CauseLimit    Cause = engine.CauseLimit    // it exceeded a limit or was too slow
-	CauseDrained  Cause = engine.CauseDrained  // its node left gracefully
-	CauseNodeDied Cause = engine.CauseNodeDied // its node died
-)
-
-// CauseOf returns the cause for a session whose socket the server closes with c.
-func CauseOf(c protocol.Close) Cause { return engine.CauseOf(c) }

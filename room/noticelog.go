@@ -6,6 +6,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 )
 
@@ -54,9 +55,9 @@ func (c *Config) restore(id string, s *Snapshot, replayed []Change) *engine.Stat
 	state := engine.RestoreState(s, open, c.Limits)
 	engine.Attribute(&mark, replayed)
 	state.Notify(mark)
-	now := Clock(time.Now())
+	now := meta.Clock(time.Now())
 	for _, x := range sessions {
-		c.notice(id, state, engine.Event{Kind: engine.Leave, Session: x.ID, Cause: CauseNodeDied, Now: now})
+		c.notice(id, state, engine.Event{Kind: engine.Leave, Session: x.ID, Cause: engine.CauseNodeDied, Now: now})
 	}
 	c.notice(id, state, engine.Event{Kind: engine.Asked, Request: &request.Request{Kind: request.AskNotice}, Now: now})
 	return state
@@ -100,7 +101,7 @@ func (r *Room) notifyChangesLocked() {
 		return
 	}
 	r.notifiedAt = time.Now()
-	_, _ = r.tryApply(&engine.Event{Kind: engine.Asked, Request: &request.Request{Kind: request.AskNotice}, Now: Clock(r.notifiedAt)}) // cannot fail
+	_, _ = r.tryApply(&engine.Event{Kind: engine.Asked, Request: &request.Request{Kind: request.AskNotice}, Now: meta.Clock(r.notifiedAt)}) // cannot fail
 }
 
 // flushChangesLocked reports pending changes immediately because the room is closing.

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -97,12 +98,12 @@ func TestLongTokenClosesTheSessionAtOnce(t *testing.T) {
 	managed(t, Config{OnTokenRefresh: a.authorize}, func(t *testing.T, m *Manager) {
 		s, socket := connect(t, m, "r", "alice", ReadOnly)
 		receive(s, token("read"))
-		receive(s, token(strings.Repeat("x", MaxToken)))
+		receive(s, token(strings.Repeat("x", driver.MaxToken)))
 		synctest.Wait()
 		if _, err := s.Info(); err != nil {
 			t.Errorf("closed for a token that is short enough: %v", err)
 		}
-		receive(s, token(strings.Repeat("x", MaxToken+1)))
+		receive(s, token(strings.Repeat("x", driver.MaxToken+1)))
 		synctest.Wait()
 		wantClosed(t, socket, wire.PolicyViolation("token is too long; send one of at most 16 KiB"))
 		if len(a.asked) != 1 {

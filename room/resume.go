@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/internal/wire"
@@ -45,6 +46,6 @@ func (r *Room) resumeLocked(e *engine.Event) {
 	}
 	r.mustResume = false
 	d := engine.DocumentOf(r.state)
-	d.Gaps = d.Snapshot().Resume(Clock(time.Now())).Forgotten()
+	d.Gaps = d.Snapshot().Resume(meta.Clock(time.Now())).Forgotten()
 	r.saver.resumed = d.Timestamp()
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/rules"
@@ -43,12 +44,6 @@ type Socket interface {
 	// Close sends what is queued, then the close, and ends the socket.
 	Close(c protocol.Close)
 }
-
-// ClosesGently is a [Socket] that can let a client finish sending. CloseGently is like Close, but
-// keeps reading until the client replies, for a few seconds at most, and only then removes the
-// session. It is for clients that will reconnect elsewhere: the published client loses edits it
-// sent just before receiving the close if other clients were also editing.
-type ClosesGently interface{ CloseGently(c protocol.Close) }
 
 // Room is one live room: its state, its sessions' sockets, and the logic that saves it. It is safe
 // for concurrent use.
@@ -128,7 +123,7 @@ func (r *Room) ID() string { return r.id }
 
 // ConnectOptions describes a new session.
 type ConnectOptions struct {
-	// ID is a session id from [NewSessionID], for callers that need it in advance. If it is empty,
+	// ID is a session id that is unique and never reused, for callers that need it in advance. If it is empty,
 	// one is generated.
 	ID     string
 	Socket Socket
@@ -139,11 +134,11 @@ type ConnectOptions struct {
 	OnTokenRefresh func(TokenRefresh) (Grant, error)
 }
 
-// Connect adds a session. It may return [ErrClosed], [ErrDrained], [ErrFull], [ErrDeleted] or
+// Connect adds a session. It may return [ErrClosed], [ErrFull], [ErrDeleted] or
 // [ErrBanned].
 func (r *Room) Connect(o ConnectOptions) (Session, error) {
 	s := new(subscriber)
-	s.Room, s.Session, s.Socket, s.Sending = r.id, cmp.Or(o.ID, NewSessionID()), o.Socket, &r.sending
+	s.Room, s.Session, s.Socket, s.Sending = r.id, cmp.Or(o.ID, driver.NewSessionID()), o.Socket, &r.sending
 	s.Intake.Authorize = o.OnTokenRefresh
 	if o.OnTokenRefresh == nil {
 		s.Intake.Authorize = r.config.OnTokenRefresh
@@ -156,12 +151,12 @@ func (r *Room) Connect(o ConnectOptions) (Session, error) {
 		return nil, ErrClosed
 	}
 	if r.manager.nodeState.refusing.Load() && !engine.IsHidden(s.Session) {
-		return nil, ErrDrained
+		return nil, driver.ErrDrained
 	}
 	if r.state.Sessions() >= r.config.Limits.MaxSessions {
 		return nil, ErrFull
 	}
-	now := Clock(time.Now())
+	now := meta.Clock(time.Now())
 	if why := engine.Bars(r.state, o.Client, engine.AuthorOf(o.Grant), now); why != nil {
 		return nil, engine.Barred(*why)
 	}
@@ -237,7 +232,7 @@ func (r *Room) panickedLocked(session string, err error) {
 	})
 	if s := r.subscribers[session]; s != nil {
 		s.Socket.Close(wire.CloseInternal)
-		r.leaveLocked(s, CauseClosed)
+		r.leaveLocked(s, engine.CauseClosed)
 	}
 }
 
@@ -271,13 +266,13 @@ func (r *Room) logNotices() {
 }
 
 // leave removes a session, if the room still has it.
-func (r *Room) leave(s *subscriber, why Cause) {
+func (r *Room) leave(s *subscriber, why engine.Cause) {
 	r.mu.Lock()
 	defer r.unlock()
 	r.leaveLocked(s, why)
 }
 
-func (r *Room) leaveLocked(s *subscriber, why Cause) {
+func (r *Room) leaveLocked(s *subscriber, why engine.Cause) {
 	if r.subscribers[s.Session] != s {
 		return
 	}
@@ -289,7 +284,7 @@ func (r *Room) leaveLocked(s *subscriber, why Cause) {
 	if !engine.IsHidden(s.Session) {
 		r.manager.stats.sessions.Add(-1)
 	}
-	if effects, err := r.tryApply(&engine.Event{Kind: engine.Leave, Session: s.Session, Cause: why, Now: Clock(time.Now())}); err == nil {
+	if effects, err := r.tryApply(&engine.Event{Kind: engine.Leave, Session: s.Session, Cause: why, Now: meta.Clock(time.Now())}); err == nil {
 		for i := range effects {
 			r.applyEffect(&effects[i])
 		}
@@ -337,7 +332,7 @@ func (r *Room) Session(id string) (SessionInfo, error) {
 }
 
 func (r *Room) infoLocked(id string) (SessionInfo, error) {
-	info, ok := engine.Describe(r.state, id, Clock(time.Now()))
+	info, ok := engine.Describe(r.state, id, meta.Clock(time.Now()))
 	if !ok {
 		return SessionInfo{}, driver.NoSession(id)
 	}
@@ -364,17 +359,17 @@ func (r *Room) regrant(id string, change Grant) error {
 		return driver.NoSession(id)
 	}
 	change.Permission = cmp.Or(change.Permission, grant.Permission)
-	r.applyLocked(&engine.Event{Kind: engine.Regrant, Session: id, Grant: change, Now: Clock(time.Now())})
+	r.applyLocked(&engine.Event{Kind: engine.Regrant, Session: id, Grant: change, Now: meta.Clock(time.Now())})
 	return nil
 }
 
 // Disconnect closes a session's socket and removes the session. It may return [ErrNoSession].
 // The client reconnects at once; to keep it out, use [Manager.Ban].
 func (r *Room) Disconnect(id string, c protocol.Close) error {
-	return r.disconnect(id, driver.Kick(c), CauseKicked)
+	return r.disconnect(id, driver.Kick(c), engine.CauseKicked)
 }
 
-func (r *Room) disconnect(id string, c protocol.Close, why Cause) error {
+func (r *Room) disconnect(id string, c protocol.Close, why engine.Cause) error {
 	r.mu.Lock()
 	defer r.unlock()
 	s := r.subscribers[id]
@@ -404,6 +399,6 @@ func (r *Room) shut(c protocol.Close) {
 	}
 	r.flushChangesLocked()
 	for _, s := range slices.Clone(r.order) {
-		r.leaveLocked(s, CauseOf(c))
+		r.leaveLocked(s, engine.CauseOf(c))
 	}
 }

@@ -19,7 +19,7 @@ import (
 // to a Storage if it has one.
 //
 // A crash loses the changes since the last save, unless a log has them. So a room that is loaded from
-// an application's storage skips its timestamps ahead to the [Clock], and pages resend what it lacks.
+// an application's storage skips its timestamps ahead to the clock, and pages resend what it lacks.
 type Storage interface {
 	// Load returns a room's snapshot, or nil and no error if there is none. A
 	// snapshot that cannot be read is an error: the room must not start empty.

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -364,7 +365,7 @@ func TestSavesContinueFromWhatWasLoaded(t *testing.T) {
 		}
 		receive(s, put)
 		pass(2 * time.Second)
-		if got := storage.saved("r"); got != Clock(time.Now().Add(-2*time.Second)) { // 42 to 50 were already issued
+		if got := storage.saved("r"); got != meta.Clock(time.Now().Add(-2*time.Second)) { // 42 to 50 were already issued
 			t.Errorf("saved %d", got)
 		}
 	})

@@ -1,12 +1,10 @@
 package room
 
 import (
-	"crypto/rand"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/trace"
 	"github.com/weftsync/weft/internal/wire"
@@ -26,31 +24,6 @@ type Session interface {
 	Leave()
 }
 
-// NewSessionID returns a unique session id that encodes the start time; see [SessionBegan].
-func NewSessionID() string {
-	return strconv.FormatInt(time.Now().UnixMilli(), 36) + "-" + strings.ToLower(rand.Text()[:20])
-}
-
-// NewHiddenSessionID is like NewSessionID, but for a session that clients do not count, such as a
-// program observing the room. The flag is part of the id, so it applies wherever the id is used. A
-// hidden read-only session receives membership updates as messages of type "sessions", and the subject
-// of a change in a message of type "author" before it.
-func NewHiddenSessionID() string { return engine.HiddenMark + NewSessionID() }
-
-// SessionBegan returns the start time encoded in a session id, or the zero time if there is none.
-func SessionBegan(id string) time.Time {
-	ms, _, ok := strings.Cut(strings.TrimPrefix(id, engine.HiddenMark), "-")
-	n, err := strconv.ParseInt(ms, 36, 64)
-	if !ok || err != nil {
-		return time.Time{}
-	}
-	return time.UnixMilli(n)
-}
-
-// LeavesFor is a [Session] that can give a cause when it leaves. Other sessions leave with
-// [CauseClosed].
-type LeavesFor interface{ LeaveFor(why Cause) }
-
 type localSession struct {
 	room       *Room
 	subscriber *subscriber
@@ -58,8 +31,8 @@ type localSession struct {
 }
 
 func (s *localSession) ID() string                 { return s.subscriber.Session }
-func (s *localSession) Leave()                     { s.room.leave(s.subscriber, CauseClosed) }
-func (s *localSession) LeaveFor(why Cause)         { s.room.leave(s.subscriber, why) }
+func (s *localSession) Leave()                     { s.room.leave(s.subscriber, engine.CauseClosed) }
+func (s *localSession) LeaveFor(why engine.Cause)  { s.room.leave(s.subscriber, why) }
 func (s *localSession) Info() (SessionInfo, error) { return s.room.Session(s.subscriber.Session) }
 
 // MovingCursors tells the socket's pacer how crowded the room is.
@@ -107,7 +80,7 @@ func (r *Room) receiveLocked(from *subscriber, m *wire.Message, receivedAt time.
 		return
 	}
 	before, held := r.state.Version().Timestamp, r.weight.Total()
-	r.applyLocked(&engine.Event{Kind: engine.Received, Session: from.Session, Message: m, Now: Clock(time.Now())})
+	r.applyLocked(&engine.Event{Kind: engine.Received, Session: from.Session, Message: m, Now: meta.Clock(time.Now())})
 	if m.IsEdit() {
 		edit := timedEdit{receivedAt: receivedAt, applied: r.applied}
 		if now := r.state.Version().Timestamp; now != before {
@@ -125,7 +98,7 @@ func (s *localSession) Regrant(g Grant) bool {
 	if !s.hereLocked() {
 		return false
 	}
-	s.room.applyLocked(&engine.Event{Kind: engine.Regrant, Session: s.subscriber.Session, Grant: g, Now: Clock(time.Now())})
+	s.room.applyLocked(&engine.Event{Kind: engine.Regrant, Session: s.subscriber.Session, Grant: g, Now: meta.Clock(time.Now())})
 	return s.hereLocked()
 }
 
@@ -134,7 +107,7 @@ func (s *localSession) SendRequest(q *request.Request) { s.room.doRequest(q) }
 
 // Refuse closes the session's socket, unless the session has left.
 func (s *localSession) Refuse(c protocol.Close) {
-	_ = s.room.disconnect(s.subscriber.Session, c, CauseOf(c)) // it may have left
+	_ = s.room.disconnect(s.subscriber.Session, c, engine.CauseOf(c)) // it may have left
 }
 
 // Go runs task as a manager task, unless the session has left.
@@ -177,7 +150,7 @@ type SessionRemoved struct {
 //	Metadata         json.RawMessage
 //	Node             string // the node that holds the socket; empty if there is only one
 //
-// Its method Hidden reports whether clients neither see nor count the session; see [NewHiddenSessionID].
+// Its method Hidden reports whether clients neither see nor count the session, as for a stream of changes.
 type SessionInfo = engine.SessionInfo
 
 // DocumentPatch is a change that has been applied to a document. Its fields are:

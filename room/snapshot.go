@@ -2,10 +2,8 @@ package room
 
 import (
 	"encoding/json"
-	"time"
 
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 // Snapshot is a document at one point in time. It is immutable and safe for concurrent use. The zero
@@ -24,7 +22,6 @@ import (
 //	UnmarshalJSON([]byte) error             // see ParseSnapshot
 //	Value() (driver.Value, error)           // the JSON, as an argument of an SQL query
 //	Scan(column any) error                  // the reverse; NULL and {} give an empty document
-//	Pages(after int64) iter.Seq2[int, Page] // the pages changed after a timestamp; -1 yields all
 //	WithoutTombstones() *Snapshot           // for a room that no client has seen
 //	Deleted() bool                          // the room was deleted and not recreated
 //
@@ -33,22 +30,8 @@ import (
 //	Bans() []Ban              // including those that have expired
 //	WithBans([]Ban) *Snapshot // a copy with other bans
 //	OnlyBans() bool           // the room never existed, but it has bans or grants
-//	ClosedUntil() int64       // the Clock time until which a deleted room refuses joins, or 0
+//	ClosedUntil() int64       // until when a deleted room refuses joins, in 10 µs since 1970, or 0
 //	Erased() int64            // the timestamp of the latest erasure, or 0
-//
-// A storage that saves pages keeps these beside them, and puts them back after [PageParser] has run:
-//
-//	Record() json.RawMessage                       // the bans, the deletion and the NoticeMark, or nil
-//	WithRecord(json.RawMessage) (*Snapshot, error) // an error wraps ErrBadSnapshot
-//	Written() []Written                            // when the timestamps were written, in order
-//	WithWritten([]Written) *Snapshot
-//	Forgotten() []Forgotten                        // in order, for PageParser.Snapshot; do not modify it
-//	WithChanged(time.Time) *Snapshot               // sets the time of the last change
-//
-// A room must not issue timestamps twice if later saves were lost. A manager and a cluster see to that, with:
-//
-//	Forget(now int64) *Snapshot // any later timestamp below the Clock time now may have been issued
-//	Resume(now int64) *Snapshot // the same, for a clock that may have been set back
 //
 // To compare two states of one room, use:
 //
@@ -58,8 +41,9 @@ import (
 //	Since(earlier *Snapshot) json.RawMessage // the patches that turn earlier into this state
 //	Replay([]Change) (*Snapshot, error)      // the state after consecutive changes
 //
-// The other methods serve Weft's own packages, and an embedder needs none of them: AsRead, Document,
-// Extras, WithExtras, WithWrittenOf, WithBooleanExists, Noticed, Unreported and WithoutNotices.
+// The other methods serve Weft's own packages, and an embedder needs none of them: AsRead, Document, Extras,
+// Forget, Forgotten, Noticed, Pages, Record, Resume, Unreported, WithBooleanExists, WithChanged, WithExtras,
+// WithRecord, WithWritten, WithWrittenOf, WithoutNotices and Written.
 type Snapshot = document.Snapshot
 
 // ErrBadSnapshot is wrapped by the errors of [ParseSnapshot].
@@ -76,30 +60,3 @@ func ParseSnapshot(data []byte) (*Snapshot, error) { return document.ParseSnapsh
 // undo them. Anything missing in to is deleted, except singletons and their fields, which a page
 // cannot lose. The list is [] if there is nothing to change.
 func Difference(from, to *Snapshot) json.RawMessage { return document.Difference(from, to) }
-
-// Page is a part of a snapshot: up to 16 keys that stay together for the life of the room, so that a
-// change can be saved without the rest.
-//
-//	AppendJSON(b []byte) []byte // appends {"state":{…},"timestamps":{…}}
-type Page = document.Page
-
-// PageParser assembles a snapshot from its pages. The zero value is ready for the first page.
-//
-//	Parse(data []byte) error // parses the next page
-//	Snapshot(timestamp int64, forgotten ...Forgotten) (s *Snapshot, samePages bool)
-//
-// Unless samePages is true, all pages must be saved again.
-type PageParser = document.PageParser
-
-// Forgotten is a range of timestamps, strictly between its fields After and Before, that a room may
-// have issued and then lost, for example in a crash.
-type Forgotten = meta.Forgotten
-
-// Written records that everything up to the timestamp Upto was written before the [Clock] time Before.
-type Written = document.Written
-
-// Clock converts t to the form in which rooms store times: units of 10 µs since 1970.
-func Clock(t time.Time) int64 { return meta.Clock(t) }
-
-// FromClock converts a [Clock] value to a time.
-func FromClock(c int64) time.Time { return meta.FromClock(c) }

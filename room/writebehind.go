@@ -6,6 +6,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/internal/writebehind"
@@ -46,7 +47,7 @@ func (r *Room) recover(later *Snapshot) error {
 	}
 	r.mu.Lock()
 	r.answer = &request.Answer{Refused: request.RoomFailed} // unless the room answers
-	r.applyLocked(&engine.Event{Kind: engine.Asked, Request: q, Now: Clock(time.Now())})
+	r.applyLocked(&engine.Event{Kind: engine.Asked, Request: q, Now: meta.Clock(time.Now())})
 	if err = r.answer.Err(); err == nil {
 		r.saver.behind.Ahead(later.Timestamp())
 	}

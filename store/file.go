@@ -64,7 +64,7 @@ var errLocked = errors.New("locked")
 //
 // A file may be older than what the room's clients have seen, after a crash or because it comes
 // from a backup. Load then marks the room to resume its timestamps from the clock: see
-// [room.Forgotten]. It does so for every file except those that this File wrote, or that were
+// [meta.Forgotten]. It does so for every file except those that this File wrote, or that were
 // current when this very folder was last closed. It does so for a room without a file if a File on
 // this folder was ever left unclosed. The age of a file plays no part, and the folder keeps a record
 // of the clock, so setting that back does no harm.
@@ -112,7 +112,7 @@ type File struct {
 	lost    bool               // some changes were never passed to Save
 }
 
-// HasSpace implements [room.Spacious]. It keeps 5% of the disk free for existing rooms.
+// HasSpace implements [driver.Spacious]. It keeps 5% of the disk free for existing rooms.
 func (s *File) HasSpace(bytes int64) bool { return osfile.HasSpace(s.dir, bytes) }
 
 // NewFile opens a folder of rooms, creating it if necessary. It locks the folder, checks that it is

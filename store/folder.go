@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
@@ -102,7 +103,7 @@ func (f *Folder) open() error {
 	}
 	f.logged, f.unclean = f.log.Rooms(), u.Open && !f.log.Whole
 	now := time.Now()
-	if next := u.inherited(now); !next.Crashed.IsZero() || next.Clock > room.Clock(now) {
+	if next := u.inherited(now); !next.Crashed.IsZero() || next.Clock > meta.Clock(now) {
 		f.resume = next.Clock
 	}
 	if f.files, err = savedFiles(f.dir); err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/internal/filestore"
 )
 
-// Purge implements [room.Purger]. It removes the room's file under the published server's name, one that
+// Purge implements [driver.Purger]. It removes the room's file under the published server's name, one that
 // [UndoRenames] has moved out of the way, and what [File.KeepDeleted] has kept. It leaves the file that Save writes.
 func (f *File) Purge(ctx context.Context, id string) error {
 	if err := f.begin(ctx); err != nil {

@@ -6,23 +6,24 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
 // A room's file may be older than what clients have seen: its process crashed, or it comes from a
 // backup. A file is therefore trusted only if it is known to be the last one written; see
-// [written]. Any other room resumes its timestamps from the clock; see [room.Forgotten].
+// [written]. Any other room resumes its timestamps from the clock; see [meta.Forgotten].
 
 // clockMargin is how far a room skips when the clock is behind. It exceeds both the number of
 // changes that a crash can lose and the time for which a write to the lock file stays in the
-// system's cache: it is 6 million changes, or a minute in [room.Clock] units.
+// system's cache: it is 6 million changes, or a minute in [meta.Clock] units.
 const clockMargin = 6_000_000
 
 // resumeAfter returns the timestamp from which to resume, given the highest one known to be used.
 // It stays with the clock where it can, because a copy restored later has nothing else to go by.
 func resumeAfter(used int64, now time.Time) int64 {
-	if clock := room.Clock(now); clock >= used {
+	if clock := meta.Clock(now); clock >= used {
 		return clock
 	}
 	return used + clockMargin
@@ -66,12 +67,12 @@ func (f *File) resume(ctx context.Context, id string, s *room.Snapshot, text []b
 	return s
 }
 
-// clock returns the current [room.Clock] value, or the highest one so far if the clock was set
+// clock returns the current [meta.Clock] value, or the highest one so far if the clock was set
 // back, and records it in the lock file.
 func (f *File) clock() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if now := room.Clock(f.disk.now()); now > f.usage.Clock {
+	if now := meta.Clock(f.disk.now()); now > f.usage.Clock {
 		f.usage.Clock = now
 		_ = f.usage.write(f.lock) // see resume
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/osfile"
 	"github.com/weftsync/weft/room"
 )
@@ -95,7 +96,7 @@ func TestNoTimestampIsIssuedTwice(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		hours := func() time.Duration { return time.Duration(random.IntN(7)-3) * time.Hour }
 		dir := t.TempDir()
-		ahead := room.Clock(time.Now().Add(1000 * time.Hour))
+		ahead := meta.Clock(time.Now().Add(1000 * time.Hour))
 		put(t, dir, "ahead.json", `{"timestamp":`+strconv.FormatInt(ahead, 10)+`}`)
 		issued := map[string]int64{"ahead": ahead}
 		for run := range 12 {
@@ -138,7 +139,7 @@ func TestRoomFromABackupResumesFromTheClock(t *testing.T) {
 	export.end()
 	l = startProcess(t, dir, time.Second)
 	issued := l.edit("r", true)
-	if issued < room.Clock(time.Now().Add(-time.Hour)) {
+	if issued < meta.Clock(time.Now().Add(-time.Hour)) {
 		t.Errorf("an exported room goes on with %d", issued)
 	}
 	if got := l.edit("r", false); got != issued+1 {

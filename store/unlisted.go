@@ -43,7 +43,7 @@ func isSystemFile(dir, path string) bool {
 	return err == nil && !slices.Contains(start, '{')
 }
 
-// Unlisted implements [room.Unlister]. It names the entries that end in ".json" but that [File.ListRooms] leaves out:
+// Unlisted implements [driver.Unlister]. It names the entries that end in ".json" but that [File.ListRooms] leaves out:
 // links, and files whose room id is unknown.
 func (f *File) Unlisted(ctx context.Context) (names []string, err error) {
 	if err := f.begin(ctx); err != nil {
@@ -62,7 +62,7 @@ func (f *File) Unlisted(ctx context.Context) (names []string, err error) {
 	return names, nil
 }
 
-// Unlisted implements [room.Unlister]. It names, by its path in the folder, everything that is
+// Unlisted implements [driver.Unlister]. It names, by its path in the folder, everything that is
 // neither a listed room's file nor added by Weft or the system. A hidden folder is named as a whole.
 func (f *Folder) Unlisted(context.Context) (names []string, err error) {
 	listed := make(map[string]bool, len(f.files))

@@ -16,7 +16,7 @@ type usage struct {
 	// Crashed is when a process last found that its predecessor had not closed the folder. Zero
 	// means never. Only earlier versions compare it with anything.
 	Crashed time.Time `json:"crashed,omitzero"`
-	// Clock is the highest [room.Clock] value from which a room was told to resume.
+	// Clock is the highest [meta.Clock] value from which a room was told to resume.
 	Clock int64 `json:"clock,omitzero"`
 	// Seal is the checksum that validates the file writtenName; see File.saveChecksums.
 	Seal uint64 `json:"seal,omitzero"`

@@ -10,8 +10,8 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/wire"
-	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -145,7 +145,7 @@ func (q *queuedSocket) closeLocked(why protocol.Close) {
 	if q.closing == nil {
 		why.Reason = sanitizeReason(why.Reason)
 		q.closing = &why
-		q.client.tasks.Go(func() { q.client.leave(room.CauseOf(why)) })
+		q.client.tasks.Go(func() { q.client.leave(engine.CauseOf(why)) })
 		q.wakeLocked()
 	}
 }

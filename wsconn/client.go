@@ -13,6 +13,7 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/internal/pacing"
@@ -67,7 +68,7 @@ func (e *errAuthorization) Error() string { return "authorize: " + e.err.Error()
 func (e *errAuthorization) Unwrap() error { return e.err }
 
 func (c *client) init(e *admitter, socket room.Socket, tasks *sync.WaitGroup) {
-	c.admitter, c.greeting, c.tasks, c.id = e, newGreeting(socket), tasks, room.NewSessionID()
+	c.admitter, c.greeting, c.tasks, c.id = e, newGreeting(socket), tasks, driver.NewSessionID()
 	c.pacer = &pacing.Pacer{Socket: c.greeting, Load: e.load, Tasks: tasks}
 }
 
@@ -156,7 +157,7 @@ func (c *client) receive(text []byte) {
 
 // leave removes the session from its room, or prevents it from being created. It reports whether
 // this was the first call.
-func (c *client) leave(why room.Cause) (first bool) {
+func (c *client) leave(why engine.Cause) (first bool) {
 	c.mu.Lock()
 	first = !c.closed
 	c.closed = true
@@ -168,7 +169,7 @@ func (c *client) leave(why room.Cause) (first bool) {
 		if first && c.tracing() {
 			c.trace("a client has disconnected", session)
 		}
-		if s, ok := session.(room.LeavesFor); ok {
+		if s, ok := session.(driver.LeavesFor); ok {
 			s.LeaveFor(why)
 		} else {
 			session.Leave()

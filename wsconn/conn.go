@@ -10,10 +10,11 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/pacing"
 	"github.com/weftsync/weft/internal/rawtcp"
 	"github.com/weftsync/weft/internal/wire"
-	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -47,7 +48,7 @@ type conn struct {
 	moves       *pacing.Waiting // nil unless the socket is slow; see slow.go
 	current     []byte          // the large frame being written, or nil
 	whenDrained chan struct{}   // see drained; created lazily
-	leavesFor   room.Cause      // cause to leave with once the socket closes; empty: another cause, or already left
+	leavesFor   engine.Cause    // cause to leave with once the socket closes; empty: another cause, or already left
 	closing     bool            // the close frame is queued; nothing may follow it
 	isDrained   bool
 	abortReason uint8 // the closeReason passed to abort; 0: not aborted
@@ -86,14 +87,14 @@ func (c *conn) Close(why protocol.Close) {
 	c.closeLocked(why, c.reasonOf(why))
 }
 
-// CloseGently implements [room.ClosesGently].
+// CloseGently implements [driver.ClosesGently].
 func (c *conn) CloseGently(why protocol.Close) { c.closeGently(why, c.reasonOf(why)) }
 
 func (c *conn) closeGently(why protocol.Close, reason closeReason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closing {
-		c.leavesFor = room.CauseOf(why)
+		c.leavesFor = engine.CauseOf(why)
 		c.closeLocked(why, reason)
 	}
 }
@@ -101,7 +102,7 @@ func (c *conn) closeGently(why protocol.Close, reason closeReason) {
 // reasonOf classifies a close requested by the room or by a cluster node, which drains its own
 // sockets.
 func (c *conn) reasonOf(why protocol.Close) closeReason {
-	if why.Code == wire.CodeRestart && c.server.draining.Load() || why == room.CloseDrained {
+	if why.Code == wire.CodeRestart && c.server.draining.Load() || why == driver.CloseDrained {
 		return closedDrained
 	}
 	return closedByRoom
@@ -121,7 +122,7 @@ func (c *conn) closeLocked(why protocol.Close, reason closeReason) {
 	gently := c.leavesFor != ""
 	c.tasks.Go(func() {
 		if !gently {
-			c.client.leave(room.CauseOf(why))
+			c.client.leave(engine.CauseOf(why))
 		}
 		<-c.drained()
 		if c.net.Conn == nil {
@@ -189,7 +190,7 @@ func (c *conn) abandon() {
 	c.server.mu.Lock()
 	c.server.departLocked(&c.accountSet)
 	c.server.mu.Unlock()
-	c.client.leave(room.CauseClosed)
+	c.client.leave(engine.CauseClosed)
 	c.tasks.Wait()
 }
 
@@ -303,7 +304,7 @@ func (c *conn) interrupt() {
 
 // abortCauses maps the reason a connection was aborted to the cause its session leaves with. Other
 // reasons count as a plain close.
-var abortCauses = [closeReasons]room.Cause{closedStalled: room.CauseTimeout, closedLate: room.CauseTimeout, closedMemory: room.CauseLimit}
+var abortCauses = [closeReasons]engine.Cause{closedStalled: engine.CauseTimeout, closedLate: engine.CauseTimeout, closedMemory: engine.CauseLimit}
 
 // end tears down the connection.
 func (c *conn) end(why closeReason) {

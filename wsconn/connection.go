@@ -8,6 +8,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -161,7 +162,7 @@ func (c *Connection) Session() room.Session { return c.client.inRoom() }
 func (c *Connection) OnMessage(text []byte) {
 	if !utf8.Valid(text) { // not every library checks this, and browsers cannot receive such text
 		c.client.greeting.Close(wire.CloseInvalidText)
-		c.leave(room.CauseClosed)
+		c.leave(engine.CauseClosed)
 		return
 	}
 	turn, ok := c.external.reserveHandling(text)
@@ -198,7 +199,7 @@ func (c *Connection) bufferMessage(text []byte) bool {
 // connection's goroutines, which may include a call to the authorizer. It may be called more than
 // once.
 func (c *Connection) OnClose() {
-	c.leave(room.CauseClosed)
+	c.leave(engine.CauseClosed)
 	c.tasks.Wait()
 	c.request.end()
 }
@@ -206,7 +207,7 @@ func (c *Connection) OnClose() {
 // OnError signals that the socket has failed, which ends the connection.
 func (c *Connection) OnError(error) { c.OnClose() }
 
-func (c *Connection) leave(why room.Cause) {
+func (c *Connection) leave(why engine.Cause) {
 	first := c.client.leave(why)
 	c.cancel() // only now, or the aborted join would count as a refusal
 	if first {

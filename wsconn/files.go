@@ -114,7 +114,7 @@ func (x fileRequest) authorize() (room.Grant, *refusal) {
 	defer cancel()
 	shown := x.server.admitter.withoutForeignCookies(x.server, x.r).WithContext(ctx)
 	shown.Body = http.NoBody // an authorizer's request has none
-	c := client{admitter: x.server.admitter, id: room.NewSessionID()}
+	c := client{admitter: x.server.admitter, id: driver.NewSessionID()}
 	var err error
 	if x.request, err = c.keepRequest(ctx, shown); err != nil {
 		return room.Grant{}, refusalFor(err)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -123,10 +124,10 @@ func (g *greeting) giveUpLocked(w *waiting) {
 // nothing.
 func (g *greeting) Close(c protocol.Close) { g.close(g.socket.Close, c) }
 
-// CloseGently implements [room.ClosesGently]. For another library's socket it falls back to Close,
+// CloseGently implements [driver.ClosesGently]. For another library's socket it falls back to Close,
 // which also makes the session leave.
 func (g *greeting) CloseGently(c protocol.Close) {
-	if s, ok := g.socket.(room.ClosesGently); ok {
+	if s, ok := g.socket.(driver.ClosesGently); ok {
 		g.close(s.CloseGently, c)
 		return
 	}

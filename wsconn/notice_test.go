@@ -12,6 +12,7 @@ import (
 	"github.com/gobwas/ws"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
@@ -20,7 +21,7 @@ import (
 // leaveNotices is a notice log that records why sessions left.
 type leaveNotices struct {
 	mu     sync.Mutex
-	causes []room.Cause
+	causes []engine.Cause
 }
 
 func (*leaveNotices) Begin(string) (room.NoticeMark, []room.SessionInfo) {
@@ -41,22 +42,22 @@ func (f *leaveNotices) Append(_ string, _ room.NoticeMark, notices []room.Notice
 func TestSessionsSayWhyTheyLeave(t *testing.T) {
 	for name, test := range map[string]struct {
 		end  func(c *client, server *wsconn.Server, rooms *room.Manager)
-		want room.Cause
+		want engine.Cause
 	}{
-		"client":   {func(c *client, _ *wsconn.Server, _ *room.Manager) { c.Close() }, room.CauseClosed},
-		"no pong":  {func(*client, *wsconn.Server, *room.Manager) { time.Sleep(time.Minute) }, room.CauseTimeout},
-		"binary":   {func(c *client, _ *wsconn.Server, _ *room.Manager) { c.raw(frame(ws.OpBinary, true, "x")) }, room.CauseRefused},
-		"shape":    {func(c *client, _ *wsconn.Server, _ *room.Manager) { c.send(`{"type":"patch","documentPatches":7}`) }, room.CauseRefused},
-		"too long": {func(c *client, _ *wsconn.Server, _ *room.Manager) { c.send(string(make([]byte, 2000))) }, room.CauseLimit},
+		"client":   {func(c *client, _ *wsconn.Server, _ *room.Manager) { c.Close() }, engine.CauseClosed},
+		"no pong":  {func(*client, *wsconn.Server, *room.Manager) { time.Sleep(time.Minute) }, engine.CauseTimeout},
+		"binary":   {func(c *client, _ *wsconn.Server, _ *room.Manager) { c.raw(frame(ws.OpBinary, true, "x")) }, engine.CauseRefused},
+		"shape":    {func(c *client, _ *wsconn.Server, _ *room.Manager) { c.send(`{"type":"patch","documentPatches":7}`) }, engine.CauseRefused},
+		"too long": {func(c *client, _ *wsconn.Server, _ *room.Manager) { c.send(string(make([]byte, 2000))) }, engine.CauseLimit},
 		"end": {func(_ *client, server *wsconn.Server, _ *room.Manager) {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
 			_ = server.Shutdown(ctx, protocol.CloseRestart) // the client does not answer
-		}, room.CauseDrained},
+		}, engine.CauseDrained},
 		"kick": {func(_ *client, _ *wsconn.Server, rooms *room.Manager) {
 			r, _ := rooms.Existing("r")
 			_ = r.Disconnect(r.Sessions()[0].ID, protocol.CloseNormal)
-		}, room.CauseKicked},
+		}, engine.CauseKicked},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -69,7 +70,7 @@ func TestSessionsSayWhyTheyLeave(t *testing.T) {
 				synctest.Wait()
 				log.mu.Lock()
 				defer log.mu.Unlock()
-				if !slices.Equal(log.causes, []room.Cause{test.want}) {
+				if !slices.Equal(log.causes, []engine.Cause{test.want}) {
 					t.Errorf("leave cause = %q, want %s", log.causes, test.want)
 				}
 			})

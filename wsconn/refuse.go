@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/filehttp"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
@@ -113,9 +114,9 @@ func refusalFor(err error) *refusal {
 }
 
 // unauthorizedFor is refusalFor for an authorizer's error. The client sees only text intended for
-// it; see [room.ClientReason].
+// it; see [driver.ClientReason].
 func unauthorizedFor(err error) *refusal {
-	text := room.ClientReason(err)
+	text := driver.ClientReason(err)
 	var denied *authz.Denied
 	var reasoner interface{ ClientReason() string }
 	switch {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
@@ -30,7 +31,7 @@ func BenchmarkTimedPatch(b *testing.B) {
 			b.ReportAllocs()
 			b.RunParallel(func(pb *testing.PB) {
 				var first room.Session
-				id := room.NewSessionID()
+				id := driver.NewSessionID()
 				for range 50 {
 					s, err := m.Connect(b.Context(), id, room.ConnectOptions{Socket: nowhere{}, Client: "c", Grant: room.Grant{Permission: room.ReadWrite}})
 					if err != nil {

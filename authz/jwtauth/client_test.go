@@ -10,7 +10,7 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/authz/internal/authztest"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 // Nobody can be alice with somebody else's token.
@@ -47,7 +47,7 @@ func TestJWTWithoutExpiry(t *testing.T) {
 	}
 	strict := authztest.Must(New(t.Context(), Config{Secret: secret, Now: clock}))
 	_, err := authztest.Authorize(strict, "r", token)
-	if reason := room.ClientReason(err); !strings.Contains(reason, "sign it with one") || !strings.Contains(reason, "--auth-require-exp=false") {
+	if reason := driver.ClientReason(err); !strings.Contains(reason, "sign it with one") || !strings.Contains(reason, "--auth-require-exp=false") {
 		t.Errorf("without exp: %v", err)
 	}
 	if _, err := authztest.Authorize(strict, "r", sign(jwt.SigningMethodHS256, secret, jwt.MapClaims{"roomId": "r", "exp": clock().Add(time.Hour).Unix()})); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/authz/internal/call"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/jsonid"
 	"github.com/weftsync/weft/internal/rolename"
@@ -269,7 +270,7 @@ func webhookDenied(kind authz.Kind, response []byte, token string) error {
 	_ = json.Unmarshal(response, &body) // on failure the default reason is used
 	err := authz.DenyAs(kind, body.Reason)
 	quotes := len(token) >= minQuotable && strings.Contains(body.Reason, token)
-	if quotes || room.ClientReason(err) == "" {
+	if quotes || driver.ClientReason(err) == "" {
 		return authz.DenyAs(kind, "access to this room was refused; sign in again or ask for access")
 	}
 	return err

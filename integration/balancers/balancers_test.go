@@ -18,9 +18,9 @@ import (
 
 	"github.com/weftsync/weft/integration/local"
 	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
-	"github.com/weftsync/weft/room"
 )
 
 const (
@@ -124,7 +124,7 @@ func uploadAndDownload(t *testing.T, addr string) {
 // useLongestToken sends the longest token that Weft takes, in a socket's URL, as a subprotocol, and in a file request's header.
 func useLongestToken(t *testing.T, addr string) {
 	t.Helper()
-	long := token + strings.Repeat("x", room.MaxToken-len(token))
+	long := token + strings.Repeat("x", driver.MaxToken-len(token))
 	conn, err := canvas.DialWithRetry(t.Context(), canvas.URL("ws://"+addr+"/", "photos", "page", long))
 	if err != nil {
 		t.Fatalf("a socket with a long token: %.200v", err)

@@ -15,11 +15,11 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/integration/local"
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
-	"github.com/weftsync/weft/room/roomhttp"
 )
 
 // shell runs commands in one folder, as an operator does.
@@ -68,7 +68,7 @@ func (s shell) prints(script, want string) {
 	}
 }
 
-func (s shell) usage(flags string) (u roomhttp.Usage) {
+func (s shell) usage(flags string) (u apiv1.Usage) {
 	s.t.Helper()
 	must(s.t, json.Unmarshal([]byte(s.run("weft usage --json "+flags)), &u))
 	return u
@@ -160,7 +160,7 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 	defer func() { _ = reader.CloseNow() }()
 	must(t, reader.Send(t.Context(), canvas.Hello))
 	must(t, reader.ReadUntil(t.Context(), "hello"))
-	var used roomhttp.Usage
+	var used apiv1.Usage
 	must(t, json.Unmarshal([]byte(sh.run(readUsage)), &used))
 	fileBytes := int64(1000)
 	if archive != "" { // which keeps a deleted room's files
@@ -206,7 +206,7 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 	for _, id := range []string{"acme/plan-7", "acme/old", "acme/draft"} {
 		sh.refuses("weft files get "+id+" plan got", "no such file")
 	}
-	if left := sh.usage("--prefix acme/"); left != (roomhttp.Usage{}) {
+	if left := sh.usage("--prefix acme/"); left != (apiv1.Usage{}) {
 		t.Errorf("an erased customer uses %+v", left)
 	}
 	if all := sh.usage(""); all.Rooms != 1 || all.DocumentBytes != neighbour.DocumentBytes || all.FileBytes != 1000 {

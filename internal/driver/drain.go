@@ -2,10 +2,12 @@ package driver
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // DefaultDrainRate is the sockets closed per second where no other node limits the pace.
@@ -64,3 +66,10 @@ func CloseAtPace(ctx context.Context, rate, n int, closeNth func(i int)) (closed
 		last = now
 	}
 }
+
+// ErrDrained means that the node was told to accept no sockets. It wraps [ErrClosed], so the client
+// tries another node.
+var ErrDrained = fmt.Errorf("the node is drained: %w", ErrClosed)
+
+// CloseDrained is sent to sockets that should move to another node.
+var CloseDrained = wire.Close{Code: wire.CloseRestart.Code, Reason: "this node is being drained; connect again"}

@@ -17,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
@@ -308,7 +309,7 @@ func (s *scenario) rollBack() {
 		s.visit(id, s.pages[id][0])
 	}
 	time.Sleep(5 * time.Second) // a reply may have been lost
-	if status, _ := s.node.ArchiveStatus(); lost && room.Clock(status.WentBack) < room.Clock(began) {
+	if status, _ := s.node.ArchiveStatus(); lost && meta.Clock(status.WentBack) < meta.Clock(began) {
 		s.t.Fatal("the store went back, and the node does not say so")
 	}
 }

@@ -22,6 +22,7 @@ import (
 
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
@@ -140,7 +141,7 @@ type permit func(driver.Standing) error
 func always(driver.Standing) error { return nil }
 
 func unlessDeleted(s driver.Standing) error {
-	if s.Deleted > room.Clock(time.Now()) {
+	if s.Deleted > meta.Clock(time.Now()) {
 		return room.ErrDeleted
 	}
 	return nil
@@ -221,7 +222,7 @@ func (s *Service) tooManyWaiting() bool {
 }
 
 func (s *Service) hasSpace(bytes int64) bool {
-	storage, knows := s.host.Storage.(room.Spacious)
+	storage, knows := s.host.Storage.(driver.Spacious)
 	return !knows || storage.HasSpace(max(bytes, 0))
 }
 

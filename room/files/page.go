@@ -10,6 +10,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/rolename"
@@ -60,7 +61,7 @@ func (a access) CanPut(ctx context.Context, id string, size int64) error {
 func (a access) user() string { return cmp.Or(a.subject, a.client.Address+" "+a.client.Room) }
 
 func (a access) mayRead(s driver.Standing) error {
-	if why := engine.RecordBars(s.Record, a.client.ID, a.subject, room.Clock(time.Now())); why != nil {
+	if why := engine.RecordBars(s.Record, a.client.ID, a.subject, meta.Clock(time.Now())); why != nil {
 		return engine.Barred(*why)
 	}
 	return nil

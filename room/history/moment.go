@@ -54,7 +54,7 @@ type Point struct {
 	Time      time.Time
 }
 
-// PointAt returns the point with a timestamp and a room.Clock value.
+// PointAt returns the point with a timestamp and a meta.Clock value.
 func PointAt(timestamp, clock int64) Point { return Point{timestamp, meta.FromClock(clock).UTC()} }
 
 // GoneError means that a moment is older than what is kept.

@@ -317,8 +317,8 @@ func TestRevertOfAnImportAndAfterOne(t *testing.T) {
 }
 
 func TestRevertLeavesWhatHasNoKnownAuthor(t *testing.T) {
-	for _, kind := range []room.ChangeKind{document.ChangeResent, history.KindGap} {
-		skipped := map[room.ChangeKind][]string{document.ChangeResent: {"k", "l"}, history.KindGap: {"k"}}[kind]
+	for _, kind := range []document.ChangeKind{document.ChangeResent, history.KindGap} {
+		skipped := map[document.ChangeKind][]string{document.ChangeResent: {"k", "l"}, history.KindGap: {"k"}}[kind]
 		for _, last := range []string{"a", "b"} {
 			s, by := newInterceptedSite(t)
 			s.play(`b {"k":{+,"x":0,"y":0}}`, `a {"k":{"x":1,"y":1}}`, `a {"k":{"y":2},"l":{+}}`, last+` {"m":{+}}`)

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/room"
@@ -236,7 +237,7 @@ func TestWebhooksAreScopedToKey(t *testing.T) {
 		c.Access, c.Webhooks = bearer{}, &webhook.Desk{Sender: sender, Queues: func() []webhook.Queue { return []webhook.Queue{queue} }}
 	})
 	key := []string{"Authorization", "Bearer webhooks"}
-	var failed List[webhook.Failure]
+	var failed apiv1.List[webhook.Failure]
 	x.get("/v1/webhooks/failed", key...).decode(&failed)
 	if len(failed.Items) != 2 || failed.Items[0].Room[0] != 'a' || failed.Items[1].Room[0] != 'a' {
 		t.Errorf("%+v", failed)

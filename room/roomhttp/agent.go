@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/wire/envelope"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -58,9 +59,9 @@ func (l *agents) get(ctx context.Context, host room.Host, by string, key agentKe
 	if _, err := host.Info(ctx, key.room); err != nil {
 		return nil, false, err
 	}
-	id := room.NewHiddenSessionID()
+	id := driver.NewHiddenSessionID()
 	if key.counts {
-		id = room.NewSessionID()
+		id = driver.NewSessionID()
 	}
 	x = &agent{of: l, by: by, key: key, ended: make(chan struct{}), acks: map[string]chan struct{}{}}
 	x.session, err = host.Connect(ctx, key.room, room.ConnectOptions{

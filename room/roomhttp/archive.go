@@ -3,10 +3,10 @@ package roomhttp
 import (
 	"errors"
 	"net/http"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/rollback"
 	"github.com/weftsync/weft/internal/setting"
@@ -17,7 +17,7 @@ func (a *api) archiveOperations() []operation {
 		{
 			method: "GET", path: "/v1/archive", id: "getArchive", scope: Nodes,
 			summary: "Says how far the rooms of the node that answers are archived.",
-			status:  http.StatusOK, responseBody: asJSON(Archive{}), errors: []int{http.StatusNotImplemented},
+			status:  http.StatusOK, responseBody: asJSON(apiv1.Archive{}), errors: []int{http.StatusNotImplemented},
 			do: a.getArchive,
 		},
 		{
@@ -25,7 +25,7 @@ func (a *api) archiveOperations() []operation {
 			summary: "Stops rooms from going cold, and brings a page of the archive's rooms back to Redis. Repeat it until `next` is null. " +
 				"The cluster can then do without the archive.",
 			params: []*huma.Param{query("after", "string", "Only rooms after this one: `next` from the previous page.")},
-			status: http.StatusOK, responseBody: asJSON(Warmed{}), errors: []int{http.StatusNotImplemented, http.StatusInsufficientStorage},
+			status: http.StatusOK, responseBody: asJSON(apiv1.Warmed{}), errors: []int{http.StatusNotImplemented, http.StatusInsufficientStorage},
 			do: a.warmArchive,
 		},
 		{
@@ -37,36 +37,12 @@ func (a *api) archiveOperations() []operation {
 	}
 }
 
-// Archive says how far a node's rooms are archived.
-type Archive struct {
-	LagSeconds float64 `json:"lagSeconds" doc:"The age of the oldest change that is not archived."`
-	Pending    int     `json:"pending" doc:"Rooms with such changes."`
-	Copying    int     `json:"copying" doc:"Rooms that have yet to be compared with the archive, as after switching it on."`
-	Error      *string `json:"error" doc:"Why the last attempt failed; null if it did not."`
-	Writes     int64   `json:"writes" doc:"Since the node started, like the other counts."`
-	Failures   int64   `json:"failures"`
-	Cooled     int64   `json:"cooled" doc:"Rooms that left Redis."`
-	Fetched    int64   `json:"fetched" doc:"Rooms that came back to Redis."`
-	Checks     int64   `json:"checks" doc:"New snapshots that were compared with the one before plus the changes between them."`
-	Mismatches int64   `json:"mismatches" doc:"Those that differed."`
-
-	Rollbacks int64      `json:"rollbacks" doc:"How often this node has found that the archive went back in time."`
-	WentBack  *time.Time `json:"wentBack" doc:"When any node last found that; null if none ever did. It outlasts a restart."`
-	Warning   *string    `json:"warning" doc:"For a day after wentBack, what has happened and what to do; otherwise null."`
-}
-
-// Warmed is the result of warming a page of rooms.
-type Warmed struct {
-	Rooms int     `json:"rooms" doc:"The rooms on this page."`
-	Next  *string `json:"next" doc:"Pass this as the after parameter to go on; null if all rooms are in Redis."`
-}
-
 func (a *api) getArchive(x *exchange) error {
 	s, ok := a.config.Host.ArchiveStatus()
 	if !ok {
 		return problem(http.StatusNotImplemented, "this node has no archive; %s", a.spell(setting.StartItWithArchive))
 	}
-	shown := Archive{
+	shown := apiv1.Archive{
 		LagSeconds: s.Lag.Seconds(), Pending: s.Pending, Copying: s.Copying,
 		Writes: s.Writes, Failures: s.Failures, Cooled: s.Cooled, Fetched: s.Fetched, Checks: s.Checks, Mismatches: s.Mismatches,
 		Rollbacks: s.Rollbacks,
@@ -108,7 +84,7 @@ func (a *api) warmArchive(x *exchange) error {
 		if err != nil {
 			return a.archiveUnread(err, "the archive cannot be read")
 		}
-		page := Warmed{Rooms: rooms}
+		page := apiv1.Warmed{Rooms: rooms}
 		if next != "" {
 			page.Next = &next
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weftsync/weft/internal/apiv1"
 )
 
 func TestEveryWriteRouteRecordsItsKeyAndUser(t *testing.T) {
@@ -41,13 +43,13 @@ func TestChangeIsFoundByKeyOrUser(t *testing.T) {
 		p.do("PATCH", "/v1/rooms/r2/document", `{"documentPatches":[{"`+user+`/N":{"_exists":true}}]}`, "Who", "app", onBehalfOf, user)
 	}
 	for subject, want := range map[string]int{"app": 3, "bob": 1, "eve": 0} {
-		var page History
+		var page apiv1.History
 		if p.get("/v1/rooms/r2/history?subject=" + subject).decode(&page); len(page.Items) != want {
 			t.Errorf("%s has %d items, want %d", subject, len(page.Items), want)
 		}
 	}
 	for i, subject := range []string{"bob", "app"} {
-		var done Reverted
+		var done apiv1.Reverted
 		if p.do("POST", "/v1/rooms/r2/revert", `{"from":0,"subject":"`+subject+`"}`, "Who", "support").decode(&done); done.Deleted != i+1 {
 			t.Errorf("reverting %s: %+v", subject, done)
 		}
@@ -87,7 +89,7 @@ func TestRevertOfSeveralAuthors(t *testing.T) {
 			t.Errorf("%s: %d %s", members, a.status, a.body)
 		}
 	}
-	var done Reverted
+	var done apiv1.Reverted
 	p.do("POST", "/v1/rooms/r2/revert", `{"from":0,"authors":[{"subject":"ada"},{"subject":7},{"clientId":"tab-cleo"},{"subject":"eve"}]}`).decode(&done)
 	if done.Deleted != 1 || done.Unmatched == nil || len(*done.Unmatched) != 1 || (*done.Unmatched)[0].Name != "eve" {
 		t.Errorf("%+v", done)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room"
 )
@@ -20,7 +22,7 @@ func (a *api) banOperations() []operation {
 			method: "GET", path: "/v1/rooms/{room}/bans", id: "listBans", scope: Sessions,
 			summary: "Lists the clients banned from a room.",
 			params:  []*huma.Param{query("after", "string", "Only clients after this one: `next` from the previous page."), pageLimit},
-			status:  http.StatusOK, responseBody: asJSON(List[Ban]{}),
+			status:  http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.Ban]{}),
 			do: a.listBans,
 		},
 		{
@@ -32,13 +34,13 @@ func (a *api) banOperations() []operation {
 		{
 			method: "GET", path: "/v1/rooms/{room}/bans/{client}", id: "getBan", scope: Sessions,
 			summary: "Returns when a client's ban from a room expires.",
-			status:  http.StatusOK, responseBody: asJSON(Ban{}), errors: []int{http.StatusNotFound},
+			status:  http.StatusOK, responseBody: asJSON(apiv1.Ban{}), errors: []int{http.StatusNotFound},
 			do: a.getBan,
 		},
 		{
 			method: "PUT", path: "/v1/rooms/{room}/bans/{client}", id: "ban", scope: Sessions,
 			summary:     "Bans a client from a room, whether or not it is connected, and replaces any ban that it has. To ban a person, ban the subject.",
-			requestBody: asJSON(Banning{}), status: http.StatusNoContent,
+			requestBody: asJSON(apiv1.Banning{}), status: http.StatusNoContent,
 			do: a.setBan,
 		},
 		{
@@ -50,25 +52,12 @@ func (a *api) banOperations() []operation {
 	}
 }
 
-// Ban keeps a client out of a room.
-type Ban struct {
-	ClientID string    `json:"clientId"`
-	Until    time.Time `json:"until"`
-	Reason   string    `json:"reason" doc:"The reason sent to the client."`
-}
-
-// Banning is a request to ban a client or a subject.
-type Banning struct {
-	TTL    string `json:"ttl" doc:"For how long, such as 10m."`
-	Reason string `json:"reason,omitempty" doc:"The reason sent to the client."`
-}
-
 func (a *api) setBan(x *exchange) error {
 	client := x.r.PathValue("client")
 	if err := checkID("the client's id", client); err != nil {
 		return err
 	}
-	var b Banning
+	var b apiv1.Banning
 	if err := a.bodies.decode(x, &b); err != nil {
 		return err
 	}
@@ -92,25 +81,25 @@ func parseTTL(text string) (time.Duration, error) {
 	return ttl, nil
 }
 
-func (a *api) bans(x *exchange) ([]Ban, error) {
+func (a *api) bans(x *exchange) ([]apiv1.Ban, error) {
 	all, err := a.config.Host.Bans(x.r.Context(), x.room)
-	list := make([]Ban, len(all))
+	list := make([]apiv1.Ban, len(all))
 	for i, b := range all {
-		list[i] = Ban{b.Client, room.FromClock(b.Until), b.Reason}
+		list[i] = apiv1.Ban{b.Client, meta.FromClock(b.Until), b.Reason}
 	}
-	slices.SortFunc(list, func(a, b Ban) int { return strings.Compare(a.ClientID, b.ClientID) })
+	slices.SortFunc(list, func(a, b apiv1.Ban) int { return strings.Compare(a.ClientID, b.ClientID) })
 	return list, err
 }
 
 // ban returns the ban of the client named in the path.
-func (a *api) ban(x *exchange) (Ban, error) {
+func (a *api) ban(x *exchange) (apiv1.Ban, error) {
 	list, err := a.bans(x)
 	if err != nil {
-		return Ban{}, err
+		return apiv1.Ban{}, err
 	}
-	at := slices.IndexFunc(list, func(b Ban) bool { return b.ClientID == x.r.PathValue("client") })
+	at := slices.IndexFunc(list, func(b apiv1.Ban) bool { return b.ClientID == x.r.PathValue("client") })
 	if at < 0 {
-		return Ban{}, problem(http.StatusNotFound, "the client is not banned from this room")
+		return apiv1.Ban{}, problem(http.StatusNotFound, "the client is not banned from this room")
 	}
 	return list[at], nil
 }
@@ -120,7 +109,7 @@ func (a *api) listBans(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return sendPage(x, list, func(b Ban) string { return b.ClientID })
+	return sendPage(x, list, func(b apiv1.Ban) string { return b.ClientID })
 }
 
 func (a *api) getBan(x *exchange) error {
@@ -147,7 +136,7 @@ func (a *api) liftBans(x *exchange) error {
 	return a.lift(x, list...)
 }
 
-func (a *api) lift(x *exchange, bans ...Ban) error {
+func (a *api) lift(x *exchange, bans ...apiv1.Ban) error {
 	for _, b := range bans {
 		if err := a.config.Host.Ban(x.r.Context(), x.room, b.ClientID, 0, ""); err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine"
@@ -34,44 +35,23 @@ func (a *api) changeOperations() []operation {
 			momentQuery("until", "The moment at which the changes end. Default: now. A stream has none."),
 			header("Last-Event-ID", "The same as since, for a reconnecting EventSource."),
 		},
-		status: http.StatusOK, responseBody: types{"application/json": Changes{}, eventStream: Event{}}, errors: historyErrors,
+		status: http.StatusOK, responseBody: types{"application/json": apiv1.Changes{}, eventStream: apiv1.Event{}}, errors: historyErrors,
 		streams: true, do: a.getChanges,
 	}}
 }
 
 const eventStream = "text/event-stream"
 
-// Changes is what has changed in a document.
-type Changes struct {
-	Since           int64   `json:"since" doc:"As in the request, or 0 if the room has lost that timestamp. In that case this is the whole document: discard your copy. With until or a time, the timestamp that the document had then."`
-	Timestamp       int64   `json:"timestamp" doc:"The document's timestamp after the changes."`
-	DocumentPatches []Patch `json:"documentPatches" nullable:"false"`
-
-	SinceTime time.Time `json:"sinceTime,omitzero" required:"false" doc:"With until or a time: when the state at since came about. Where the changes are no longer kept, that is earlier than asked for."`
-	Time      time.Time `json:"time,omitzero" required:"false" doc:"The same for the state at timestamp."`
-}
-
-// Event is one change to a document.
-type Event struct {
-	Timestamp  int64     `json:"timestamp"`
-	Time       time.Time `json:"time"`
-	ClientID   string    `json:"clientId" doc:"The client that made the change; empty for the first event, which has all earlier changes."`
-	Subject    *string   `json:"subject" doc:"The subject in the metadata of the client's session, or else that of its token; null for a backend, or if it is not known."`
-	OnBehalfOf string    `json:"onBehalfOf,omitempty" doc:"The subject for which a backend has acted, if it named a subject."`
-	// DocumentPatches must come last. It is written out without being parsed.
-	DocumentPatches []Patch `json:"documentPatches" nullable:"false" doc:"The patches as the client sent them."`
-}
-
 func (a *api) getChanges(x *exchange) error {
 	if err := x.single("until"); err != nil {
 		return err
 	}
 	text := cmp.Or(x.header("Last-Event-ID"), x.text("since"), "0")
-	from, err := Moment(text).parse("since")
+	from, err := parseMoment(apiv1.Moment(text), "since")
 	if err != nil {
 		return err
 	}
-	until, err := Moment(x.text("until")).parse("until")
+	until, err := parseMoment(apiv1.Moment(x.text("until")), "until")
 	if err != nil {
 		return err
 	}
@@ -270,7 +250,7 @@ func (s *stream) sendChange(frame protocol.Frame) error {
 	if t.patches == nil || !s.synced && t.client != "" { // the initial diff includes this change
 		return nil
 	}
-	e := Event{Timestamp: t.timestamp, Time: time.Now().UTC(), ClientID: t.client}
+	e := apiv1.Event{Timestamp: t.timestamp, Time: time.Now().UTC(), ClientID: t.client}
 	switch {
 	case s.synced && t.timestamp <= s.author.Timestamp:
 		e.Subject, e.OnBehalfOf = cmp.Or(s.who[t.client], unlessEmpty(s.author.Subject)), s.author.OnBehalfOf

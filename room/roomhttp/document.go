@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
@@ -29,14 +30,14 @@ func (a *api) documentOperations() []operation {
 				header("If-None-Match", "ETags: the answer is 304 if the document has one of them."),
 				header("If-Modified-Since", "A date: the answer is 304 if the document has not changed since."),
 			}),
-			status: http.StatusOK, responseBody: asJSON(Snapshot{}), errors: append([]int{http.StatusNotModified}, historyErrors...),
+			status: http.StatusOK, responseBody: asJSON(apiv1.Snapshot{}), errors: append([]int{http.StatusNotModified}, historyErrors...),
 			conditional: true, do: a.getDocument,
 		},
 		{
 			method: "PATCH", path: "/v1/rooms/{room}/document", id: "patchDocument", scope: RoomsEdit,
 			summary:     "Applies one change to a document and broadcasts it to the room. Once the request is answered, the change is on disk or in Redis.",
 			params:      append([]*huma.Param{unchangedSinceParam}, conditionHeaders...),
-			requestBody: types{"application/json": Change{}, jsonPatch: []Step{}},
+			requestBody: types{"application/json": apiv1.Change{}, jsonPatch: []step{}},
 			status:      http.StatusOK, responseBody: asJSON(changed{}),
 			errors:      []int{http.StatusNotFound, http.StatusConflict, http.StatusInsufficientStorage},
 			conditional: true, keys: storedByRoom, do: a.patchDocument,
@@ -46,28 +47,6 @@ func (a *api) documentOperations() []operation {
 }
 
 const jsonPatch = "application/json-patch+json"
-
-// Snapshot is a document at one moment.
-type Snapshot struct {
-	Timestamp  int64                       `json:"timestamp"`
-	State      map[string]map[string]any   `json:"state" doc:"Components by key. Those with _exists: false were deleted."`
-	Timestamps map[string]map[string]int64 `json:"timestamps" required:"false" doc:"When each field was written."`
-	Authors    map[string]string           `json:"authors,omitempty" doc:"By entity, the subject that first created it. An entity that is missing here is nobody's."`
-}
-
-// Patch maps keys to fields. _exists: true creates a component, and _exists: false deletes it.
-type Patch map[string]map[string]any
-
-// Change is a change to a document.
-type Change struct {
-	DocumentPatches []Patch `json:"documentPatches" nullable:"false" doc:"Patches as clients send them: each maps keys to fields."`
-	ClientID        string  `json:"clientId,omitempty" doc:"The author that other clients see. Default: server."`
-}
-
-// Changed is the result of a change.
-type Changed struct {
-	Timestamp int64 `json:"timestamp" doc:"The document's timestamp after the change."`
-}
 
 func (a *api) getDocument(x *exchange) error {
 	ctx, keys := x.r.Context(), x.query("keys")
@@ -167,7 +146,7 @@ func (a *api) patchDocument(x *exchange) error {
 		return a.config.Host.Write(driver.WithMissing(x.r.Context(), &missing), x.room, w)
 	}
 	if mediaType(x.r) == jsonPatch {
-		var steps []Step
+		var steps []step
 		steps, err = readSteps(x, text)
 		write = func() (int64, error) { return a.writeSteps(x, w, steps) }
 	} else {
@@ -191,7 +170,7 @@ func (a *api) patchDocument(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(timestamp))
-	answer := changed{Changed: Changed{timestamp}}
+	answer := changed{Changed: apiv1.Changed{timestamp}}
 	answer.listIgnored(w.Patches, missing)
 	return x.send(http.StatusOK, answer)
 }
@@ -229,7 +208,7 @@ const maxAttempts = 100
 const maxPatched = 64 << 20
 
 // attempt evaluates a JSON Patch against the current document.
-func (a *api) attempt(x *exchange, steps []Step, keys []string, must *int64) (now int64, patches []byte, err error) {
+func (a *api) attempt(x *exchange, steps []step, keys []string, must *int64) (now int64, patches []byte, err error) {
 	s, free, err := a.document(x, room.Info{ID: x.room}, keys...)
 	defer free()
 	if err != nil {
@@ -279,7 +258,7 @@ func (a *api) earlierWrite(x *exchange, w room.Write) (int64, error) {
 
 // writeSteps writes a JSON Patch. Its effect depends on the document, so it is evaluated here, and
 // the result is written only if the same components have not changed in the meantime.
-func (a *api) writeSteps(x *exchange, w room.Write, steps []Step) (int64, error) {
+func (a *api) writeSteps(x *exchange, w room.Write, steps []step) (int64, error) {
 	ctx, host := x.r.Context(), a.config.Host
 	if timestamp, err := a.earlierWrite(x, w); !errors.Is(err, errNotWritten) {
 		return timestamp, err

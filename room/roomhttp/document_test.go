@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/room"
 )
 
@@ -284,7 +285,7 @@ func TestJSONPatchWithConcurrentWriters(t *testing.T) {
 	adding.Wait()
 	close(done)
 	drawing.Wait()
-	var s Snapshot
+	var s apiv1.Snapshot
 	x.get(doc + "?keys=n").decode(&s)
 	if list := s.State["n"]["x"].([]any); len(list) != 40 {
 		t.Errorf("found %d of 40", len(list))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/patch"
@@ -64,7 +65,7 @@ type entity struct {
 
 type entityList struct {
 	Timestamp int64 `json:"timestamp" doc:"The timestamp of the document that was read."`
-	List[entity]
+	apiv1.List[entity]
 	Warnings []string `json:"warnings,omitempty" nullable:"false" doc:"For people: likely mistakes in the search, such as names that the schema lacks, 10 at most. The search runs all the same."`
 }
 
@@ -262,7 +263,7 @@ func (a *api) deleteEntity(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(timestamp))
-	return x.send(http.StatusOK, Changed{timestamp})
+	return x.send(http.StatusOK, apiv1.Changed{timestamp})
 }
 
 // writeDeletion deletes the components that the entity has now. As when a page deletes a shape, a component that

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/journal"
 )
 
@@ -33,7 +34,7 @@ func TestSingleNodeEvents(t *testing.T) {
 	if first.Node != "n1" || first.Kind != journal.Node || first.Cause != "joined" || first.Count != 1 || first.Time.IsZero() {
 		t.Errorf("%+v", first)
 	}
-	x.do("POST", "/v1/nodes/n1/cordon", "").decode(new(Node))
+	x.do("POST", "/v1/nodes/n1/cordon", "").decode(new(apiv1.Node))
 	if e := s.event(); e.Cause != "state set to cordoned" {
 		t.Errorf("%+v", e)
 	}

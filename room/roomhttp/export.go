@@ -8,6 +8,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
@@ -23,25 +24,17 @@ func (a *api) exportOperations() []operation {
 				prefixParam, query("after", "string", "Only rooms after this one: `next` from the previous page."), pageLimit,
 				query("only", "string", "`redis` leaves out the rooms that are only in a cluster's archive, and works while that is lost."),
 			},
-			status: http.StatusOK, responseBody: asJSON(Export{}), errors: []int{http.StatusNotImplemented},
+			status: http.StatusOK, responseBody: asJSON(apiv1.Export{}), errors: []int{http.StatusNotImplemented},
 			do: a.listExport,
 		},
 		{
 			method: "GET", path: "/v1/rooms/{room}/export", id: "exportRoom", scope: RoomsRead,
 			summary: "Returns a room as a data folder holds it: its document, and a member record with its bans, grants and deletion, if any. " +
 				"Without the scope sessions the bans and grants are left out, and the header Weft-Left-Out says so if there are any.",
-			status: http.StatusOK, responseBody: asJSON(Snapshot{}), errors: []int{http.StatusNotFound, http.StatusInternalServerError},
+			status: http.StatusOK, responseBody: asJSON(apiv1.Snapshot{}), errors: []int{http.StatusNotFound, http.StatusInternalServerError},
 			do: a.exportRoom,
 		},
 	}
-}
-
-// Export is a page of what a backup must read.
-type Export struct {
-	Items    []string `json:"items" nullable:"false" doc:"Room ids, sorted bytewise. Nothing may be stored for some of them."`
-	Next     *string  `json:"next" doc:"Pass this as the after parameter to get the next page; null if this is the last."`
-	Unlisted []string `json:"unlisted,omitempty" doc:"On the first page: files in the data folder that look like rooms but cannot be listed."`
-	Revoked  bool     `json:"revoked,omitempty" doc:"On the first page: whether there are revocations."`
 }
 
 func (a *api) listExport(x *exchange) error {
@@ -53,7 +46,7 @@ func (a *api) listExport(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	page, o := Export{Items: []string{}}, room.ListOptions{After: x.text("after"), Limit: limit + 1}
+	page, o := apiv1.Export{Items: []string{}}, room.ListOptions{After: x.text("after"), Limit: limit + 1}
 	if o.After == "" {
 		if err := a.besideRooms(x, &page); err != nil {
 			return err
@@ -93,7 +86,7 @@ func (a *api) exportList(only string) (func(context.Context, room.ListOptions) (
 
 // besideRooms tells a backup about what is not in any room. That does not concern a caller that has,
 // or asks for, only some of the rooms.
-func (a *api) besideRooms(x *exchange, page *Export) (err error) {
+func (a *api) besideRooms(x *exchange, page *apiv1.Export) (err error) {
 	if !slices.Equal(x.prefixes(x.text("prefix")), []string{""}) {
 		return nil
 	}

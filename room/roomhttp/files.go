@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/filehttp"
 	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/room"
@@ -25,14 +25,14 @@ func (a *api) fileOperations() []operation {
 		{
 			method: "GET", path: "/v1/rooms/{room}/files", id: "listFiles", scope: RoomsRead,
 			summary: "Lists a room's files, sorted bytewise by id.",
-			params:  page, status: http.StatusOK, responseBody: asJSON(List[File]{}),
+			params:  page, status: http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.File]{}),
 			do: a.listFiles,
 		},
 		{
 			method: "PUT", path: one, id: "putFile", scope: RoomsEdit,
 			summary: "Stores a file in a room, which need not exist yet. The id has up to 128 letters, digits, dots, hyphens and underscores. " +
 				"The same bytes again get 200, and other bytes 409.",
-			requestBody: content, status: http.StatusCreated, responseBody: asJSON(File{}),
+			requestBody: content, status: http.StatusCreated, responseBody: asJSON(apiv1.File{}),
 			errors:  []int{http.StatusOK, http.StatusNotFound, http.StatusConflict, http.StatusInsufficientStorage},
 			streams: true, keys: notStored, do: a.putFile,
 		},
@@ -55,7 +55,7 @@ func (a *api) fileOperations() []operation {
 				query("olderThan", "string", "Spares files that were uploaded or in the document more recently. Default 168h; 0s spares none."),
 				query("dryRun", "boolean", "Changes nothing, and says what would be removed."),
 			},
-			status: http.StatusOK, responseBody: asJSON(PrunedFiles{}),
+			status: http.StatusOK, responseBody: asJSON(apiv1.PrunedFiles{}),
 			streams: true, keys: notStored, do: a.pruneFiles,
 		},
 	}
@@ -69,7 +69,7 @@ func (a *api) fileOperations() []operation {
 		method: "GET", path: "/v1/files", id: "listRoomsWithFiles", scope: RoomsRead,
 		summary: "Lists the ids of the rooms that have files, in no useful order. A page may be short before the last. " +
 			"It also answers while files are off, so that a backup does not overlook them.",
-		params: append(page, prefixParam), status: http.StatusOK, responseBody: asJSON(List[string]{}),
+		params: append(page, prefixParam), status: http.StatusOK, responseBody: asJSON(apiv1.List[string]{}),
 		do: a.listRoomsWithFiles,
 	})
 }
@@ -85,33 +85,17 @@ func (rawBytes) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: "string", Format: "binary"}
 }
 
-// File describes a file of a room.
-type File struct {
-	ID      string    `json:"id"`
-	Size    int64     `json:"size" doc:"In bytes."`
-	Type    string    `json:"type" doc:"The media type that its bytes show, or application/octet-stream."`
-	SHA256  string    `json:"sha256" doc:"In hexadecimal. Empty in a list if the file is too damaged to tell."`
-	Created time.Time `json:"created" doc:"When this storage got it."`
-}
-
-// PrunedFiles is the result of removing a room's unused files.
-type PrunedFiles struct {
-	Removed []File `json:"removed" nullable:"false"`
-	Kept    int    `json:"kept"`
-	InUse   bool   `json:"inUse" doc:"All files were kept, because the room has sessions, and no history says what their undo needs."`
-}
-
-func shownFiles(list []files.Info) []File {
-	shown := make([]File, len(list))
+func shownFiles(list []files.Info) []apiv1.File {
+	shown := make([]apiv1.File, len(list))
 	for i, info := range list {
-		shown[i] = File(info)
+		shown[i] = apiv1.File(info)
 	}
 	return shown
 }
 
 // sendListed sends a page of a list, which is the last if next is empty.
 func sendListed[T any](x *exchange, items []T, next string) error {
-	page := List[T]{Items: items}
+	page := apiv1.List[T]{Items: items}
 	if next != "" {
 		page.Next = &next
 	}
@@ -168,7 +152,7 @@ func (a *api) putFile(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.send(filehttp.Status(created), File(info))
+	return x.send(filehttp.Status(created), apiv1.File(info))
 }
 
 func (a *api) getFile(x *exchange) error {
@@ -210,7 +194,7 @@ func (a *api) pruneFiles(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.send(http.StatusOK, PrunedFiles{shownFiles(done.Removed), done.Kept, done.InUse})
+	return x.send(http.StatusOK, apiv1.PrunedFiles{shownFiles(done.Removed), done.Kept, done.InUse})
 }
 
 // copyFiles copies the room's files before the copy is created, so that nobody sees the copy without them.

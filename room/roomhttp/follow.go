@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
@@ -42,7 +43,7 @@ func (a *api) follow(ctx context.Context, id string, since int64) (*follower, er
 
 func (f *follower) join(ctx context.Context, host room.Host, id string, since int64) (err error) {
 	f.wake = make(chan struct{}, 1)
-	hidden := room.NewHiddenSessionID()
+	hidden := driver.NewHiddenSessionID()
 	f.session, err = host.Connect(ctx, id, room.ConnectOptions{
 		ID: hidden, Socket: f, Client: hidden, Grant: room.Grant{Permission: room.ReadOnly},
 	})

@@ -2,10 +2,10 @@ package roomhttp
 
 import (
 	"net/http"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/jsonid"
 	"github.com/weftsync/weft/room"
@@ -29,81 +29,19 @@ func (a *api) historyOperations() []operation {
 				query("after", "string", "`next` from the previous page. The other parameters must stay the same."),
 				pageLimit,
 			},
-			status: http.StatusOK, responseBody: asJSON(History{}), errors: historyErrors,
+			status: http.StatusOK, responseBody: asJSON(apiv1.History{}), errors: historyErrors,
 			do: a.listHistory,
 		},
 		{
 			method: "POST", path: "/v1/rooms/{room}/revert", id: "revertChanges", scope: RoomsEdit,
 			summary:     "Undoes what one author or several did in a span, as one new change, and keeps every later change by others. With the scope `rooms:edit`, the changes must be the key's own.",
 			params:      conditionHeaders,
-			requestBody: asJSON(Revert{}),
-			status:      http.StatusOK, responseBody: asJSON(Reverted{}),
+			requestBody: asJSON(apiv1.Revert{}),
+			status:      http.StatusOK, responseBody: asJSON(apiv1.Reverted{}),
 			errors:      append([]int{http.StatusInsufficientStorage}, historyErrors...),
 			conditional: true, keys: storedByRoom, do: a.revertChanges,
 		},
 	}
-}
-
-// History is a page of a room's history.
-type History struct {
-	Items  []HistoryItem `json:"items" nullable:"false"`
-	Next   *string       `json:"next" doc:"Pass this as the after parameter to get the next page; null if this is the last."`
-	Oldest Point         `json:"oldest" doc:"The first moment that is kept."`
-	Latest Point         `json:"latest" doc:"The present state."`
-
-	Unmatched []Unmatched `json:"unmatched,omitempty" doc:"If there are no items: the author or the key that no change in the span has."`
-}
-
-// HistoryItem is one author's burst of work, or one event of another kind.
-type HistoryItem struct {
-	Kind       string    `json:"kind" doc:"edit, resent (by a client, after a loss), restore, revert, import, delete, erase, or gap (changes that were not recorded)."`
-	From       int64     `json:"from" doc:"The timestamp of its first change. One less is the moment before it."`
-	To         int64     `json:"to" doc:"The timestamp of its last change."`
-	StartedAt  time.Time `json:"startedAt"`
-	EndedAt    time.Time `json:"endedAt"`
-	ClientID   string    `json:"clientId"`
-	Subject    *string   `json:"subject" doc:"The subject of the client's token, or the id of the API key; null if there was none."`
-	OnBehalfOf *string   `json:"onBehalfOf" doc:"The subject for which a backend has acted; null if it named none."`
-	Created    int       `json:"created" doc:"A number of components, like changed and deleted."`
-	Changed    int       `json:"changed"`
-	Deleted    int       `json:"deleted"`
-	Entities   Entities  `json:"entities"`
-}
-
-// Entities counts shapes, where other numbers count their components. A singleton is no entity.
-type Entities struct {
-	Created int `json:"created" doc:"Entities that got their first component."`
-	Changed int `json:"changed" doc:"Entities that were touched, and neither created nor deleted."`
-	Deleted int `json:"deleted" doc:"Entities that lost their last component."`
-}
-
-// Point is a state of a room.
-type Point struct {
-	Timestamp int64     `json:"timestamp"`
-	Time      time.Time `json:"time" doc:"When the change that led to it was made."`
-}
-
-// Revert says whose changes to undo.
-type Revert struct {
-	From     Moment `json:"from" doc:"The first moment of the span: a timestamp of the room, or an RFC 3339 time."`
-	To       Moment `json:"to,omitempty" doc:"Its last moment. Default: now."`
-	Subject  string `json:"subject,omitempty" doc:"The author's token subject or API key, or the subject on whose behalf a backend has acted."`
-	ClientID string `json:"clientId,omitempty" doc:"The author's client. With subject, both must match."`
-	DryRun   bool   `json:"dryRun,omitempty" doc:"Only count what would change."`
-
-	Authors *[]RevertAuthor `json:"authors,omitempty" nullable:"false" minItems:"1" maxItems:"1000" doc:"Several authors, instead of subject and clientId. Naming all authors since a moment gives the state at that moment, singletons aside."`
-}
-
-// RevertAuthor is one of the authors of a [Revert].
-type RevertAuthor struct {
-	Subject  string `json:"subject,omitempty" doc:"The author's token subject or API key, or the subject on whose behalf a backend has acted."`
-	ClientID string `json:"clientId,omitempty" doc:"The author's client. With subject, both must match."`
-}
-
-// Reverted is the outcome of a revert.
-type Reverted struct {
-	Restored
-	Skipped []string `json:"skipped" nullable:"false" doc:"The keys that were left, wholly or in part, because later work builds on them."`
 }
 
 // noWait is a closed channel, for a claim that must not wait.
@@ -145,7 +83,7 @@ func (a *api) listHistory(x *exchange) (err error) {
 		return err
 	}
 	q := history.Query{Subject: x.text("subject"), Client: x.text("clientId"), Key: x.text("key"), After: x.text("after")}
-	if q.Span, err = spanOf(Moment(x.text("from")), Moment(x.text("to"))); err != nil {
+	if q.Span, err = spanOf(apiv1.Moment(x.text("from")), apiv1.Moment(x.text("to"))); err != nil {
 		return err
 	}
 	if q.Limit, err = x.limit(); err != nil {
@@ -160,15 +98,15 @@ func (a *api) listHistory(x *exchange) (err error) {
 	if err != nil {
 		return err
 	}
-	shown := History{Items: []HistoryItem{}, Next: unlessEmpty(page.Next), Oldest: Point(page.Oldest), Latest: Point(page.Latest)}
+	shown := apiv1.History{Items: []apiv1.HistoryItem{}, Next: unlessEmpty(page.Next), Oldest: apiv1.Point(page.Oldest), Latest: apiv1.Point(page.Latest)}
 	if len(page.Items) == 0 && page.Next == "" {
 		shown.Unmatched = x.unmatched(h, q)
 	}
 	for _, i := range page.Items {
-		shown.Items = append(shown.Items, HistoryItem{
+		shown.Items = append(shown.Items, apiv1.HistoryItem{
 			Kind: i.Kind, From: i.From, To: i.To, StartedAt: i.StartedAt, EndedAt: i.EndedAt,
 			ClientID: i.Client, Subject: unlessEmpty(i.Subject), OnBehalfOf: unlessEmpty(i.OnBehalfOf), Created: i.Created, Changed: i.Changed, Deleted: i.Deleted,
-			Entities: Entities(i.Entities),
+			Entities: apiv1.Entities(i.Entities),
 		})
 	}
 	return x.send(http.StatusOK, shown)
@@ -191,7 +129,7 @@ func unlessEmpty(s string) *string {
 
 // revertBody is a [Revert] in which ids may be numbers too.
 type revertBody struct {
-	Revert
+	apiv1.Revert
 	Subject  jsonid.ID `json:"subject"`
 	ClientID jsonid.ID `json:"clientId"`
 	Authors  []struct {
@@ -266,14 +204,14 @@ func (a *api) revertChanges(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(done.Timestamp))
-	shown := Reverted{x.shownRestored(done.Restored), append([]string{}, done.Skipped...)}
+	shown := apiv1.Reverted{x.shownRestored(done.Restored), append([]string{}, done.Skipped...)}
 	if len(authors) == 1 && done.Created+done.Changed+done.Deleted+len(done.Skipped) == 0 {
 		done.Absent = authors
 	}
 	if r.To.IsZero() && !r.DryRun && done.Created+done.Changed+done.Deleted > 0 {
 		r.To = history.Timestamp(done.Timestamp - 1) // the revert itself is no match
 	}
-	var unmatched []Unmatched
+	var unmatched []apiv1.Unmatched
 	for _, author := range done.Absent[:min(len(done.Absent), maxSearched)] {
 		unmatched = append(unmatched, x.unmatched(h, history.Query{Span: r.Span, Subject: author.Subject, Client: author.Client})...)
 	}

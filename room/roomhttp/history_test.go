@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -72,7 +73,7 @@ func startPast(t *testing.T, change ...func(*Config)) *past {
 	p.fixture = serve(t, rooms, append(change, func(c *Config) { c.Access = named("") })...)
 	p.create("r")
 	write := func(who, patch string) int64 {
-		var c Changed
+		var c apiv1.Changed
 		p.do("PATCH", "/v1/rooms/r/document", `{"documentPatches":[`+patch+`]}`, "Who", who).decode(&c)
 		return c.Timestamp
 	}
@@ -95,7 +96,7 @@ func (p *past) post(path, body string, headers ...string) *answer {
 
 func TestReadEarlierMoments(t *testing.T) {
 	p := startPast(t)
-	var page History
+	var page apiv1.History
 	p.getf("history?limit=2").decode(&page)
 	if len(page.Items) != 2 || *page.Items[0].Subject != "eve" || page.Latest.Timestamp != p.eve || page.Next == nil {
 		t.Fatalf("%+v", page)
@@ -140,7 +141,7 @@ func TestReadEarlierMoments(t *testing.T) {
 func TestVersionsAndCopies(t *testing.T) {
 	p := startPast(t)
 	p.getf("versions").is(200, `{"versions":[]}`)
-	var v Version
+	var v apiv1.Version
 	first := p.post("versions", `{"name":"one & two","at":"ADA"}`, idempotencyKey, "k").is(201, fmt.Sprintf(`{"id":"*","name":"one & two","timestamp":%d,"time":"*"}`, p.ada))
 	first.decode(&v)
 	p.post("versions", `{"name":"one & two","at":"ADA"}`, idempotencyKey, "k").is(201, first.body)
@@ -187,7 +188,7 @@ func TestRestoreAMomentAndRevert(t *testing.T) {
 	p.do("DELETE", "/v1/rooms/r", "").is(204, "")
 	first = p.post("restore", `{"at":ADA}`, headers[:4]...).is(200, counts(2, 0, at+`,"revived":true`))
 	p.post("restore", `{"at":ADA}`, headers[:4]...).is(200, first.body)
-	var page History
+	var page apiv1.History
 	if p.getf("history?subject=help").decode(&page); len(page.Items) != 2 || page.Items[0].Kind != "restore" || page.Items[1].Kind != "revert" {
 		t.Errorf("%+v", page.Items)
 	}
@@ -298,7 +299,7 @@ func TestWritesRefuseATimestampThatTheRoomNeverHad(t *testing.T) {
 			p.post(path, strings.Replace(body, "N", number, 1)).refused(400, words)
 		}
 	}
-	var copied Room
+	var copied apiv1.Room
 	if p.post("copy", `{"to":"r2","at":ADA}`).decode(&copied); copied.At == nil || copied.At.Timestamp != p.ada {
 		t.Errorf("the copy: %+v", copied)
 	}
@@ -314,7 +315,7 @@ func TestWhatMatchesNothingIsNamed(t *testing.T) {
 		`[{subject EVE [eve] subject}]`:       p.post("revert", `{"from":ADA,"subject":"EVE"}`),
 		`[{key B [b] key} {key none [] key}]`: p.post("restore", `{"at":ADA,"keys":["a","B","none"],"dryRun":true}`),
 	} {
-		var got struct{ Unmatched []Unmatched }
+		var got struct{ Unmatched []apiv1.Unmatched }
 		if err := json.Unmarshal([]byte(a.body), &got); err != nil || a.status != 200 || fmt.Sprint(got.Unmatched) != want {
 			t.Errorf("%d with %s, want %s", a.status, a.body, want)
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/wire"
@@ -12,7 +13,7 @@ import (
 
 // changed is the whole response to a change. The lists are not in Changed, which programs may compare.
 type changed struct {
-	Changed
+	apiv1.Changed
 	Kept        []string     `json:"kept,omitempty" doc:"Singletons that the change would have deleted. They are kept, because open pages would keep them: set their fields instead."`
 	Ignored     []ignoredKey `json:"ignored,omitempty" nullable:"false" doc:"The entries of documentPatches that had no effect: the first 10000. All other entries were applied."`
 	MoreIgnored int          `json:"moreIgnored,omitempty" doc:"How many other entries had no effect."`

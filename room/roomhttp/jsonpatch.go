@@ -31,7 +31,7 @@ type patching struct {
 
 // patchesOf applies steps to a snapshot's JSON and returns the equivalent list of document patches. It calls
 // reserve with the memory of each value that a step is about to copy.
-func patchesOf(steps []Step, snapshot []byte, reserve func(bytes int) error) ([]byte, error) {
+func patchesOf(steps []step, snapshot []byte, reserve func(bytes int) error) ([]byte, error) {
 	var states [2]object // two copies, since values are changed in place
 	for i := range states {
 		all, err := decode(snapshot)
@@ -113,7 +113,7 @@ func component(state object, key string) object {
 	return c
 }
 
-func (p *patching) apply(s *Step) *Problem {
+func (p *patching) apply(s *step) *Problem {
 	if s.Op == "remove" {
 		return p.remove(s.path, *s.Path)
 	}
@@ -199,7 +199,7 @@ func (p *patching) touch(key string, fields ...string) {
 }
 
 // set stores value at the step's path. It is shared by add and replace.
-func (p *patching) set(s *Step, value any) *Problem {
+func (p *patching) set(s *step, value any) *Problem {
 	key := s.path[0]
 	switch len(s.path) {
 	case 1:

@@ -15,8 +15,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Step is one operation of a JSON Patch.
-type Step struct {
+// step is one operation of a JSON Patch.
+type step struct {
 	Op    string             `json:"op" doc:"add, remove, replace, move, copy or test."`
 	Path  *string            `json:"path" nullable:"false" doc:"/key/field, and further into the field's value. In a key, / is written ~1 and ~ is ~0."`
 	From  *string            `json:"from,omitempty" doc:"For move and copy."`
@@ -37,8 +37,8 @@ const (
 )
 
 // parseSteps reads a JSON Patch from a body that has passed [decodeBody].
-func parseSteps(text []byte) ([]Step, error) {
-	var steps []Step
+func parseSteps(text []byte) ([]step, error) {
+	var steps []step
 	var err error
 	d := jsontext.NewDecoder(bytes.NewBuffer(text), json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, to *stdjson.RawMessage) error {
 		value, err := d.ReadValue()
@@ -53,7 +53,7 @@ func parseSteps(text []byte) ([]Step, error) {
 			if len(steps) == maxSteps {
 				return nil, problem(http.StatusRequestEntityTooLarge, "a JSON Patch is limited to %d operations; send it in parts", maxSteps)
 			}
-			steps = append(steps, Step{})
+			steps = append(steps, step{})
 			err = json.UnmarshalDecode(d, &steps[len(steps)-1])
 		}
 		if err == nil {
@@ -75,7 +75,7 @@ func parseSteps(text []byte) ([]Step, error) {
 	return steps, nil
 }
 
-func (s *Step) check() (err error) {
+func (s *step) check() (err error) {
 	if s.Path == nil {
 		return errors.New("path is missing")
 	}
@@ -126,7 +126,7 @@ func pointer(what, text string) ([]string, error) {
 }
 
 // keysOf returns the keys of the components that a patch refers to.
-func keysOf(steps []Step) []string {
+func keysOf(steps []step) []string {
 	keys := map[string]bool{}
 	for _, s := range steps {
 		keys[s.path[0]] = true

@@ -3,13 +3,15 @@ package roomhttp
 import (
 	"net/http"
 	"slices"
+
+	"github.com/weftsync/weft/internal/apiv1"
 )
 
 func (a *api) meOperations() []operation {
 	return []operation{{
 		method: "GET", path: "/v1/me", id: "getMe", scope: anyScope,
 		summary: "Returns the caller's identity and permissions.",
-		status:  http.StatusOK, responseBody: asJSON(Me{}),
+		status:  http.StatusOK, responseBody: asJSON(apiv1.Me{}),
 		do: a.getMe,
 	}}
 }
@@ -17,15 +19,8 @@ func (a *api) meOperations() []operation {
 // anyScope marks operations that are open to every caller.
 const anyScope = ""
 
-// Me is the caller.
-type Me struct {
-	ID     string   `json:"id" doc:"The id of the API key."`
-	Scopes []string `json:"scopes" nullable:"false" doc:"The key's scopes."`
-	Rooms  []string `json:"rooms,omitzero" required:"false" nullable:"false" doc:"The patterns of the rooms to which the key is limited. Absent if it is valid for every room."`
-}
-
 func (a *api) getMe(x *exchange) error {
-	me := Me{ID: x.caller.ID(), Scopes: []string{}, Rooms: roomsOf(x.caller)}
+	me := apiv1.Me{ID: x.caller.ID(), Scopes: []string{}, Rooms: roomsOf(x.caller)}
 	for _, scope := range Scopes {
 		if x.caller.May(scope, "") {
 			me.Scopes = append(me.Scopes, scope)

@@ -75,7 +75,7 @@ func (a *api) reserveRestore(x *exchange, text []byte) error {
 const keyCopies = 8
 
 // readSteps parses a JSON Patch, once there is memory for its values.
-func readSteps(x *exchange, text []byte) ([]Step, error) {
+func readSteps(x *exchange, text []byte) ([]step, error) {
 	const perName = 32 // in a path
 	paths := perName * bytes.Count(text, []byte("/"))
 	if err := x.reserve(cost.Tree(text) + paths); err != nil {
@@ -86,7 +86,7 @@ func readSteps(x *exchange, text []byte) ([]Step, error) {
 }
 
 // patchesWithin is [patchesOf] within the memory of the request.
-func patchesWithin(ctx context.Context, steps []Step, snapshot []byte) ([]byte, error) {
+func patchesWithin(ctx context.Context, steps []step, snapshot []byte) ([]byte, error) {
 	taken := 2*cost.Tree(snapshot) + 2*len(snapshot) // the result grows by copying
 	for i := range steps {
 		taken += cost.Tree(steps[i].Value) + 2*len(steps[i].Value)

@@ -8,41 +8,23 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/go-json-experiment/json"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/room/history"
 )
 
-// Moment is a room's timestamp in digits, or an RFC 3339 time. JSON may give a timestamp as a number.
-type Moment string
-
 const momentDoc = "A timestamp of the room, or an RFC 3339 time."
-
-// UnmarshalJSON takes any value, so that a wrong one can be refused with the name of its field.
-func (m *Moment) UnmarshalJSON(text []byte) error {
-	var s string
-	if json.Unmarshal(text, &s) != nil || s == "" && string(text) != "null" {
-		s = string(text)
-	}
-	*m = Moment(s)
-	return nil
-}
-
-// Schema describes a Moment in the API's description.
-func (Moment) Schema(huma.Registry) *huma.Schema {
-	return &huma.Schema{OneOf: []*huma.Schema{{Type: "integer"}, {Type: "string"}}}
-}
 
 // momentQuery describes a query parameter that is a moment.
 func momentQuery(name, doc string) *huma.Param {
-	return &huma.Param{Name: name, In: "query", Description: doc, Schema: Moment("").Schema(nil)}
+	return &huma.Param{Name: name, In: "query", Description: doc, Schema: apiv1.Moment("").Schema(nil)}
 }
 
 // lostPlus matches a time whose offset began with a plus, which means a space in a query.
 var lostPlus = regexp.MustCompile(`T[\d:.]+ \d\d:\d\d$`)
 
-// parse returns the zero moment if m is empty. name is the place of m in the request.
-func (m Moment) parse(name string) (history.Moment, error) {
+// parseMoment returns the zero moment if m is empty. name is the place of m in the request.
+func parseMoment(m apiv1.Moment, name string) (history.Moment, error) {
 	if m == "" {
 		return history.Moment{}, nil
 	}
@@ -61,10 +43,10 @@ func (m Moment) parse(name string) (history.Moment, error) {
 }
 
 // atOrVersion returns the moment that one of the two names, or the zero moment if neither is given.
-func atOrVersion(at Moment, version *string) (history.Moment, error) {
+func atOrVersion(at apiv1.Moment, version *string) (history.Moment, error) {
 	switch {
 	case version == nil:
-		return at.parse("at")
+		return parseMoment(at, "at")
 	case at != "":
 		return history.Moment{}, problem(http.StatusBadRequest, "give at or version, not both")
 	case *version == "":
@@ -74,9 +56,9 @@ func atOrVersion(at Moment, version *string) (history.Moment, error) {
 }
 
 // spanOf parses the members or parameters from and to.
-func spanOf(from, to Moment) (s history.Span, err error) {
-	if s.From, err = from.parse("from"); err == nil {
-		s.To, err = to.parse("to")
+func spanOf(from, to apiv1.Moment) (s history.Span, err error) {
+	if s.From, err = parseMoment(from, "from"); err == nil {
+		s.To, err = parseMoment(to, "to")
 	}
 	return s, err
 }
@@ -98,7 +80,7 @@ func (x *exchange) at() (history.Moment, error) {
 	if x.values.Has("version") {
 		version = new(x.text("version"))
 	}
-	return atOrVersion(Moment(x.text("at")), version)
+	return atOrVersion(apiv1.Moment(x.text("at")), version)
 }
 
 // single returns an error if one of the query parameters is repeated.
@@ -112,7 +94,7 @@ func (x *exchange) single(names ...string) error {
 }
 
 // locate returns the state that a write would take for a moment, or nil for the zero moment.
-func (a *api) locate(x *exchange, at history.Moment) (*Point, error) {
+func (a *api) locate(x *exchange, at history.Moment) (*apiv1.Point, error) {
 	if at.IsZero() {
 		return nil, nil
 	}
@@ -124,5 +106,5 @@ func (a *api) locate(x *exchange, at history.Moment) (*Point, error) {
 	if err != nil {
 		return nil, err
 	}
-	return new(Point(p)), nil
+	return new(apiv1.Point(p)), nil
 }

@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/driver"
 )
 
@@ -18,7 +18,7 @@ func (a *api) nodeOperations() []operation {
 			method: "GET", path: "/v1/nodes", id: "listNodes", scope: Nodes,
 			summary: "Lists the nodes that serve rooms.",
 			params:  []*huma.Param{query("after", "string", "Only nodes after this one: `next` from the previous page."), pageLimit},
-			status:  http.StatusOK, responseBody: asJSON(List[Node]{}),
+			status:  http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.Node]{}),
 			do: a.listNodes,
 		},
 		{
@@ -39,7 +39,7 @@ func (a *api) setNodeState(verb string, state driver.NodeState, does string) ope
 	return operation{
 		method: "POST", path: "/v1/nodes/{node}/" + verb, id: verb + "Node", scope: Nodes,
 		summary: does + " Identify the node by id or name. The state lasts until the process exits.",
-		status:  http.StatusOK, responseBody: asJSON(Node{}), errors: []int{http.StatusNotFound},
+		status:  http.StatusOK, responseBody: asJSON(apiv1.Node{}), errors: []int{http.StatusNotFound},
 		do: func(x *exchange) error {
 			node := x.r.PathValue("node")
 			if c := a.driven.Cluster; c != nil {
@@ -47,7 +47,7 @@ func (a *api) setNodeState(verb string, state driver.NodeState, does string) ope
 				if err != nil {
 					return err
 				}
-				return x.send(http.StatusOK, Node(info))
+				return x.send(http.StatusOK, apiv1.Node(info))
 			}
 			if node != a.config.Node {
 				return driver.ErrNoNode
@@ -55,21 +55,9 @@ func (a *api) setNodeState(verb string, state driver.NodeState, does string) ope
 			if err := a.driven.Single.SetState(state); err != nil {
 				return err
 			}
-			return x.send(http.StatusOK, Node(a.standaloneInfo()))
+			return x.send(http.StatusOK, apiv1.Node(a.standaloneInfo()))
 		},
 	}
-}
-
-// Node describes a node.
-type Node struct {
-	ID         string           `json:"id" doc:"Changes each time the node starts."`
-	Name       string           `json:"name"`
-	State      driver.NodeState `json:"state" enum:"active,cordoned,draining,drained"`
-	Sockets    int64            `json:"sockets"`
-	Rooms      int64            `json:"rooms" doc:"Rooms in the node's memory."`
-	Partitions int              `json:"partitions" doc:"Partitions the node owns, out of 271; 0 without a cluster."`
-	Version    string           `json:"version"`
-	StartedAt  time.Time        `json:"startedAt"`
 }
 
 // Setting is the value of a setting.
@@ -83,12 +71,12 @@ func (a *api) listNodes(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	nodes := make([]Node, len(infos))
+	nodes := make([]apiv1.Node, len(infos))
 	for i, info := range infos {
-		nodes[i] = Node(info)
+		nodes[i] = apiv1.Node(info)
 	}
-	slices.SortFunc(nodes, func(a, b Node) int { return strings.Compare(a.ID, b.ID) })
-	return sendPage(x, nodes, func(n Node) string { return n.ID })
+	slices.SortFunc(nodes, func(a, b apiv1.Node) int { return strings.Compare(a.ID, b.ID) })
+	return sendPage(x, nodes, func(n apiv1.Node) string { return n.ID })
 }
 
 func (a *api) nodes(ctx context.Context) ([]driver.NodeInfo, error) {

@@ -3,7 +3,8 @@ package roomhttp
 import (
 	"testing"
 
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/apiv1"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 func TestListSingleNode(t *testing.T) {
@@ -28,8 +29,8 @@ func TestSetSingleNodeState(t *testing.T) {
 	}
 	state("cordon", "cordoned")
 	state("uncordon", "active")
-	x.do("POST", "/v1/nodes/n1/drain", "").decode(new(Node))
-	if c := <-socket.closed; c != room.CloseDrained {
+	x.do("POST", "/v1/nodes/n1/drain", "").decode(new(apiv1.Node))
+	if c := <-socket.closed; c != driver.CloseDrained {
 		t.Errorf("closed with %v", c)
 	}
 	state("uncordon", "active")

@@ -3,6 +3,8 @@ package roomhttp
 import (
 	"fmt"
 	"testing"
+
+	"github.com/weftsync/weft/internal/apiv1"
 )
 
 func TestEditScopeRevertsOnlyItsOwnChanges(t *testing.T) {
@@ -29,7 +31,7 @@ func TestEditScopeRevertsOnlyItsOwnChanges(t *testing.T) {
 		{`"subject":"editor"`, 200, 1},
 	} {
 		a := p.post("revert", fmt.Sprintf(`{"from":%d,%s}`, p.ada, c.who), "Who", editor)
-		var done Reverted
+		var done apiv1.Reverted
 		if a.status == 200 {
 			a.decode(&done)
 		}

@@ -9,10 +9,11 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/cost"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/wire"
-	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -30,7 +31,7 @@ func (a *api) presenceOperations() []operation {
 			summary: "Shows a client's cursor, or other presence, to everybody in a room, for a while. The next request may reach another node, " +
 				"which knows nothing of this one: send the full presence each time, with `_exists: true`.",
 			params:      []*huma.Param{query("ttl", "string", "How long the presence lasts if no other request follows. Default: 30s."), count},
-			requestBody: asJSON(Presence{}),
+			requestBody: asJSON(apiv1.Presence{}),
 			status:      http.StatusNoContent, errors: []int{http.StatusNotFound, http.StatusUnprocessableEntity},
 			keys: notStored, do: a.putPresence,
 		},
@@ -41,11 +42,6 @@ func (a *api) presenceOperations() []operation {
 			keys: notStored, do: a.deletePresence,
 		},
 	}
-}
-
-// Presence is what everybody in a room sees of a client.
-type Presence struct {
-	EphemeralPatches []Patch `json:"ephemeralPatches" doc:"Patches as clients send them: each maps keys to fields."`
 }
 
 // Bounds of how long presence is shown.
@@ -180,7 +176,7 @@ func (a *api) endPresence(x *exchange, client, before string) error {
 // isOlder reports whether session a began before b. All nodes agree on the order, so one of two
 // simultaneous sessions survives.
 func isOlder(a, b string) bool {
-	if at, bt := room.SessionBegan(a), room.SessionBegan(b); !at.Equal(bt) {
+	if at, bt := driver.SessionBegan(a), driver.SessionBegan(b); !at.Equal(bt) {
 		return at.Before(bt)
 	}
 	return a < b

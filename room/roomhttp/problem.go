@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/filehttp"
@@ -46,14 +47,14 @@ func (p *Problem) answerWith(w http.ResponseWriter, body any) {
 	_ = json.NewEncoder(w).Encode(body) // the caller may be gone
 }
 
-// Gone is the problem with a moment that is older than what is kept.
-type Gone struct {
+// gone is the problem with a moment that is older than what is kept.
+type gone struct {
 	Problem
-	Oldest Point `json:"oldest" doc:"The first moment that is kept."`
+	Oldest apiv1.Point `json:"oldest" doc:"The first moment that is kept."`
 }
 
 // Answer writes the problem.
-func (g *Gone) Answer(w http.ResponseWriter) { g.answerWith(w, g) }
+func (g *gone) Answer(w http.ResponseWriter) { g.answerWith(w, g) }
 
 // refusal is a [Problem], or one with more members.
 type refusal interface{ Answer(http.ResponseWriter) }
@@ -184,8 +185,8 @@ func (x *exchange) serverProblem(err error) *Problem {
 // fail sends an error response, unless the response has already started.
 func (a *api) fail(x *exchange, noted *statusWriter, err error) {
 	var p refusal
-	if gone, ok := errors.AsType[*history.GoneError](err); ok {
-		p = &Gone{*problem(http.StatusGone, "%s", gone.Error()), Point(gone.Oldest)}
+	if tooOld, ok := errors.AsType[*history.GoneError](err); ok {
+		p = &gone{*problem(http.StatusGone, "%s", tooOld.Error()), apiv1.Point(tooOld.Oldest)}
 	} else if broken, ok := errors.AsType[*rules.Error](err); ok {
 		p = breaksRules(broken)
 	} else if known := a.problemOf(err); known != nil {

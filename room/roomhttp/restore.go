@@ -7,6 +7,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
@@ -18,46 +19,20 @@ func (a *api) restoreOperation() operation {
 		summary: "Puts a room back to an earlier moment or a given document, as one new change that open pages follow. " +
 			"Singletons that the document lacks are kept, because a page cannot delete one.",
 		params:      conditionHeaders,
-		requestBody: asJSON(Restore{}),
-		status:      http.StatusOK, responseBody: asJSON(Restored{}),
+		requestBody: asJSON(apiv1.Restore{}),
+		status:      http.StatusOK, responseBody: asJSON(apiv1.Restored{}),
 		errors:      append([]int{http.StatusInsufficientStorage}, historyErrors...),
 		conditional: true, keys: storedByRoom, do: a.restoreRoom,
 	}
 }
 
-// Restore says what to put a room back to: one of At, Version and Document.
-type Restore struct {
-	Document Snapshot `json:"document,omitzero" required:"false" doc:"Instead of at: a document as GET returns it, or a file of an export."`
-	DryRun   bool     `json:"dryRun,omitempty" doc:"Only count what would change."`
-
-	At          Moment   `json:"at,omitempty" doc:"A timestamp of the room, or an RFC 3339 time. It also brings back a deleted room."`
-	Version     *string  `json:"version,omitempty" doc:"Instead of at: the id or the name of a version."`
-	Keys        []string `json:"keys,omitempty" doc:"Only these components, or whole entities by their ids. Default: all."`
-	OnlyDeleted bool     `json:"onlyDeleted,omitempty" doc:"Bring back what has been deleted since, and touch nothing else."`
-}
-
-// Restored is the outcome of a restore.
-type Restored struct {
-	Timestamp int64 `json:"timestamp" doc:"The document's timestamp afterwards."`
-	Created   int   `json:"created" doc:"Components that the room lacked."`
-	Changed   int   `json:"changed" doc:"Components that had other values."`
-	Deleted   int   `json:"deleted" doc:"Components that the earlier document lacks."`
-
-	Entities Entities `json:"entities"`
-	At       *Point   `json:"at,omitempty" doc:"The moment that was restored. Where the changes are no longer kept, it is earlier than the one asked for."`
-	Revived  bool     `json:"revived,omitempty" doc:"The room had been deleted."`
-	// Unmatched is a pointer so that the struct can be compared.
-	Unmatched *[]Unmatched `json:"unmatched,omitempty" doc:"The keys that neither the room nor the earlier document has, or the author of a revert who changed nothing in its span."`
-	Repairs
-}
-
-func (x *exchange) shownRestored(done room.Restored) Restored {
-	shown := Restored{
+func (x *exchange) shownRestored(done room.Restored) apiv1.Restored {
+	shown := apiv1.Restored{
 		Timestamp: done.Timestamp, Created: done.Created, Changed: done.Changed, Deleted: done.Deleted,
-		Entities: Entities(done.Entities), Revived: done.Revived, Repairs: shownRepairs(x.repairs),
+		Entities: apiv1.Entities(done.Entities), Revived: done.Revived, Repairs: shownRepairs(x.repairs),
 	}
 	if !done.FromTime.IsZero() {
-		shown.At = &Point{done.From, done.FromTime}
+		shown.At = &apiv1.Point{done.From, done.FromTime}
 	}
 	return shown
 }
@@ -114,7 +89,7 @@ func (a *api) restore(x *exchange, at history.Moment, r room.Restore) (room.Rest
 
 // readRestore parses a [Restore]. The moment is zero if it has a document.
 func readRestore(text []byte, r *room.Restore) (history.Moment, error) {
-	var at Moment
+	var at apiv1.Moment
 	var version *string
 	err := members(text, func(name string, value jsontext.Value) (err error) {
 		read := func(into any, want string) error {

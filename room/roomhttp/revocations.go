@@ -10,6 +10,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/jsonid"
 )
 
@@ -34,20 +35,20 @@ func (a *api) revocationOperations() []operation {
 			method: "GET", path: "/v1/revocations", id: "listRevocations", scope: Admin,
 			summary: "Lists the revocations.",
 			params:  []*huma.Param{query("after", "string", "Only those after this one: `next` from the previous page."), pageLimit},
-			status:  http.StatusOK, responseBody: asJSON(List[Revocation]{}),
+			status:  http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.Revocation]{}),
 			do: a.listRevocations,
 		},
 		{
 			method: "POST", path: "/v1/revocations", id: "revoke", scope: Admin,
 			summary: "Disconnects a client from all rooms and keeps it out, on every node: by its token's id, by its subject, which all its tokens " +
 				"share, or by its clientId. An id may also be given as a number: 17 and \"17\" are the same. Set ttl to the tokens' remaining lifetime.",
-			requestBody: asJSON(Revoke{}), status: http.StatusCreated, responseBody: asJSON(Revocation{}),
+			requestBody: asJSON(apiv1.Revoke{}), status: http.StatusCreated, responseBody: asJSON(apiv1.Revocation{}),
 			do: a.revoke,
 		},
 		{
 			method: "DELETE", path: "/v1/revocations", id: "endRevocation", scope: Admin,
 			summary: "Removes a revocation, identified by one of the parameters or by the body that created it.",
-			params:  whose, requestBody: asJSON(Revoke{}), status: http.StatusNoContent, errors: []int{http.StatusNotFound},
+			params:  whose, requestBody: asJSON(apiv1.Revoke{}), status: http.StatusNoContent, errors: []int{http.StatusNotFound},
 			do: a.endRevocation,
 		},
 		{
@@ -59,30 +60,10 @@ func (a *api) revocationOperations() []operation {
 	}
 }
 
-// Whose identifies the target of a revocation. Exactly one field is set.
-type Whose struct {
-	JTI      string `json:"jti,omitempty" doc:"The id of one token."`
-	Subject  string `json:"subject,omitempty" doc:"The tokens' sub claim."`
-	ClientID string `json:"clientId,omitempty" doc:"With a webhook, only this one has an effect."`
-}
-
-// Revoke is a request to create a revocation.
-type Revoke struct {
-	Whose
-	TTL string `json:"ttl" doc:"For how long, such as 1h or 30d."`
-}
-
-// Revocation is a revocation in effect.
-type Revocation struct {
-	ID string `json:"id"`
-	Whose
-	Until time.Time `json:"until"`
-}
-
 var revocationKinds = []string{"jti:", "subject:", "clientId:"}
 
-// name returns the name of the revocation for w.
-func (w Whose) name() (string, error) {
+// revocationName returns the name of the revocation for w.
+func revocationName(w apiv1.Whose) (string, error) {
 	name := ""
 	for i, who := range []string{w.JTI, w.Subject, w.ClientID} {
 		if who == "" {
@@ -103,8 +84,8 @@ func (w Whose) name() (string, error) {
 }
 
 // revocation builds a Revocation from its name.
-func revocation(name string, until time.Time) Revocation {
-	r := Revocation{ID: name, Until: until.UTC()}
+func revocation(name string, until time.Time) apiv1.Revocation {
+	r := apiv1.Revocation{ID: name, Until: until.UTC()}
 	for i, who := range []*string{&r.JTI, &r.Subject, &r.ClientID} {
 		*who, _ = strings.CutPrefix(name, revocationKinds[i])
 		if *who == name {
@@ -119,15 +100,15 @@ func (a *api) listRevocations(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	list := make([]Revocation, 0, len(all))
+	list := make([]apiv1.Revocation, 0, len(all))
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		list = append(list, revocation(name, all[name]))
 	}
-	return sendPage(x, list, func(r Revocation) string { return r.ID })
+	return sendPage(x, list, func(r apiv1.Revocation) string { return r.ID })
 }
 
 // readRevoke reads a [Revoke] from the body, in which ids may also be numbers.
-func (a *api) readRevoke(x *exchange) (Revoke, error) {
+func (a *api) readRevoke(x *exchange) (apiv1.Revoke, error) {
 	var body struct {
 		JTI      jsonid.ID `json:"jti"`
 		Subject  jsonid.ID `json:"subject"`
@@ -135,7 +116,7 @@ func (a *api) readRevoke(x *exchange) (Revoke, error) {
 		TTL      string    `json:"ttl"`
 	}
 	err := a.bodies.decode(x, &body)
-	return Revoke{Whose{string(body.JTI), string(body.Subject), string(body.ClientID)}, body.TTL}, err
+	return apiv1.Revoke{apiv1.Whose{string(body.JTI), string(body.Subject), string(body.ClientID)}, body.TTL}, err
 }
 
 func (a *api) revoke(x *exchange) error {
@@ -143,7 +124,7 @@ func (a *api) revoke(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	name, err := r.name()
+	name, err := revocationName(r.Whose)
 	if err != nil {
 		return err
 	}
@@ -159,15 +140,15 @@ func (a *api) revoke(x *exchange) error {
 }
 
 func (a *api) endRevocation(x *exchange) error {
-	whose := Whose{x.text("jti"), x.text("subject"), x.text("clientId")}
-	if x.r.ContentLength != 0 && whose == (Whose{}) {
+	whose := apiv1.Whose{x.text("jti"), x.text("subject"), x.text("clientId")}
+	if x.r.ContentLength != 0 && whose == (apiv1.Whose{}) {
 		r, err := a.readRevoke(x)
 		if err != nil {
 			return err
 		}
 		whose = r.Whose
 	}
-	name, err := whose.name()
+	name, err := revocationName(whose)
 	if err != nil {
 		return err
 	}

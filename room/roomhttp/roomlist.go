@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/room"
 )
 
@@ -20,7 +21,7 @@ func (a *api) listRooms(x *exchange) error {
 	if deleted != "" && deleted != "true" && deleted != "false" {
 		return problem(http.StatusBadRequest, "deleted must be true or false")
 	}
-	page := List[Room]{Items: []Room{}}
+	page := apiv1.List[apiv1.Room]{Items: []apiv1.Room{}}
 	o := room.ListOptions{Prefix: x.text("prefix"), After: x.text("after"), Limit: limit + 1, Deleted: deleted == "true"}
 	for rooms, err := range a.permittedRooms(x, o) {
 		if err != nil {

@@ -7,10 +7,10 @@ import (
 	"math"
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
@@ -27,13 +27,13 @@ func (a *api) roomOperations() []operation {
 				query("after", "string", "Only rooms after this one: `next` from the previous page."),
 				pageLimit,
 			},
-			status: http.StatusOK, responseBody: asJSON(List[Room]{}), errors: []int{http.StatusNotImplemented},
+			status: http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.Room]{}), errors: []int{http.StatusNotImplemented},
 			do: a.listRooms,
 		},
 		{
 			method: "GET", path: "/v1/rooms/{room}", id: "getRoom", scope: RoomsRead,
 			summary: "Returns information about a room.",
-			status:  http.StatusOK, responseBody: asJSON(Room{}), errors: []int{http.StatusNotFound},
+			status:  http.StatusOK, responseBody: asJSON(apiv1.Room{}), errors: []int{http.StatusNotFound},
 			do: a.getRoom,
 		},
 		{
@@ -43,8 +43,8 @@ func (a *api) roomOperations() []operation {
 				query("repair", "boolean", "Repairs a document that breaks the rules, instead of answering 422."),
 				header("If-None-Match", "`*`: if the room exists already, the answer is 412 and not 409."),
 			},
-			requestBody: asJSON(Snapshot{}),
-			status:      http.StatusCreated, responseBody: asJSON(Room{}),
+			requestBody: asJSON(apiv1.Snapshot{}),
+			status:      http.StatusCreated, responseBody: asJSON(apiv1.Room{}),
 			errors:      []int{http.StatusConflict, http.StatusInsufficientStorage},
 			conditional: true, keys: storedByRoom, do: a.createRoom,
 		},
@@ -65,41 +65,12 @@ func (a *api) roomOperations() []operation {
 				ifMatchHeader, ifUnmodifiedSinceHeader,
 				header("If-None-Match", "ETags that the document must not have. Or `*`: if the new room exists already, the answer is 412 and not 409."),
 			},
-			requestBody: asJSON(Copy{}),
-			status:      http.StatusCreated, responseBody: asJSON(Room{}),
+			requestBody: asJSON(apiv1.Copy{}),
+			status:      http.StatusCreated, responseBody: asJSON(apiv1.Room{}),
 			errors:      append([]int{http.StatusConflict, http.StatusInsufficientStorage}, historyErrors...),
 			conditional: true, keys: storedByRoom, do: a.copyRoom,
 		},
 	}
-}
-
-// Room describes a room.
-type Room struct {
-	ID         string     `json:"id"`
-	Timestamp  int64      `json:"timestamp" doc:"The document's timestamp; it grows with every change."`
-	Keys       int        `json:"keys" doc:"Components, without deleted ones."`
-	Bytes      int        `json:"bytes" doc:"The approximate size of its document."`
-	Sessions   int        `json:"sessions" doc:"Connected now."`
-	LastChange *time.Time `json:"lastChange" doc:"When its document was changed last; null if that is not known."`
-	Owner      string     `json:"owner" doc:"The name of the node that owns it."`
-	Damaged    bool       `json:"damaged,omitempty" doc:"Only in the list: the room is damaged in its storage or in Redis, and nothing else is known of it. See docs/recovery.md."`
-	Deleted    bool       `json:"deleted,omitempty" doc:"Only in a list with deleted=true: the room was deleted or erased."`
-
-	At *Point `json:"at,omitempty" doc:"Only for a copy of an earlier moment: the state of the original that was taken."`
-	Repairs
-}
-
-// Copy says where a room is copied to.
-type Copy struct {
-	To      string  `json:"to" doc:"The id of the new room."`
-	At      Moment  `json:"at,omitempty" doc:"The moment to copy: a timestamp of the room, or an RFC 3339 time. Default: now."`
-	Version *string `json:"version,omitempty" doc:"Instead of at: the id or the name of a version."`
-}
-
-// List is a page of a list.
-type List[T any] struct {
-	Items []T     `json:"items" nullable:"false"`
-	Next  *string `json:"next" doc:"Pass this as the after parameter to get the next page; null if this is the last."`
 }
 
 // pageLimit is a parameter of every list.
@@ -126,9 +97,9 @@ func (x *exchange) limit() (int, error) {
 }
 
 // shown converts room info to its API form.
-func (a *api) shown(i room.Info) Room {
+func (a *api) shown(i room.Info) apiv1.Room {
 	i.Owner = cmp.Or(i.Owner, a.config.Node)
-	return Room{ID: i.ID, Timestamp: i.Timestamp, Keys: i.Keys, Bytes: i.Bytes, Sessions: i.Sessions, LastChange: i.LastChange, Owner: i.Owner, Damaged: i.Damaged, Deleted: i.Deleted}
+	return apiv1.Room{ID: i.ID, Timestamp: i.Timestamp, Keys: i.Keys, Bytes: i.Bytes, Sessions: i.Sessions, LastChange: i.LastChange, Owner: i.Owner, Damaged: i.Damaged, Deleted: i.Deleted}
 }
 
 func (a *api) getRoom(x *exchange) error {
@@ -170,16 +141,13 @@ func (a *api) createRoom(x *exchange) error {
 }
 
 // create creates a room and sends the response.
-func (a *api) create(x *exchange, id string, s *room.Snapshot, g room.Guard, at *Point) error {
+func (a *api) create(x *exchange, id string, s *room.Snapshot, g room.Guard, at *apiv1.Point) error {
 	isCopy := id != x.room
 	isShared := isCopy && at == nil && a.driven.Peers == nil // with the original room
 	if !isShared && (isCopy || g.Key != "") {                // otherwise the document is dropped once it is text again
 		x.hold(s)
 	}
 	info, err := a.createOnce(x, id, s, g)
-	if errors.Is(err, errUnguarded) { // a repeat then gets 409, and overwrites nothing
-		info, err = a.config.Host.Create(x.r.Context(), id, s)
-	}
 	if errors.Is(err, room.ErrExists) && x.conditions.noneMatch.any {
 		return problem(http.StatusPreconditionFailed, "%s", err.Error())
 	}
@@ -191,12 +159,10 @@ func (a *api) create(x *exchange, id string, s *room.Snapshot, g room.Guard, at 
 	return x.send(http.StatusCreated, shown)
 }
 
-var errUnguarded = errors.New("there is no key, or the room cannot remember it")
-
-// createOnce creates a room with a key, or does nothing and returns errUnguarded.
+// createOnce creates a room. Without a key, a repeat gets 409, and overwrites nothing.
 func (a *api) createOnce(x *exchange, id string, s *room.Snapshot, g room.Guard) (room.Info, error) {
 	if g.Key == "" {
-		return room.Info{}, errUnguarded
+		return a.config.Host.Create(x.r.Context(), id, s)
 	}
 	return a.config.Host.CreateGuarded(x.r.Context(), id, s, g)
 }
@@ -236,7 +202,7 @@ func (a *api) deleteRoom(x *exchange) error {
 }
 
 func (a *api) copyRoom(x *exchange) error {
-	var c Copy
+	var c apiv1.Copy
 	if err := a.bodies.decode(x, &c); err != nil {
 		return err
 	}
@@ -258,14 +224,16 @@ func (a *api) copyRoom(x *exchange) error {
 	}
 	var g room.Guard
 	g.Key, g.Body = x.idempotency(what) // the new room remembers the key
-	// A retry gets the first response, even if the original room has changed.
-	switch first, err := a.createOnce(x, c.To, nil, room.Guard{If: impossibleTimestamp(), Key: g.Key, Body: g.Body}); {
-	case err == nil:
-		shown := a.shown(first)
-		shown.At, _ = a.locate(x, at)
-		return x.send(http.StatusCreated, shown)
-	case !errors.Is(err, errUnguarded) && !errors.Is(err, room.ErrChanged) && !errors.Is(err, room.ErrExists):
-		return err
+	if g.Key != "" {
+		// A retry gets the first response, even if the original room has changed.
+		switch first, err := a.config.Host.CreateGuarded(x.r.Context(), c.To, nil, room.Guard{If: impossibleTimestamp(), Key: g.Key, Body: g.Body}); {
+		case err == nil:
+			shown := a.shown(first)
+			shown.At, _ = a.locate(x, at)
+			return x.send(http.StatusCreated, shown)
+		case !errors.Is(err, room.ErrChanged) && !errors.Is(err, room.ErrExists):
+			return err
+		}
 	}
 	x.enableRepair()
 	ofOriginal := x.conditions

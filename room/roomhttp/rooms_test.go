@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
@@ -244,7 +245,7 @@ func TestCrossSiteRequests(t *testing.T) {
 func (x *fixture) list(path string, headers ...string) string {
 	x.Helper()
 	a := x.get(path, headers...)
-	var page List[Room]
+	var page apiv1.List[apiv1.Room]
 	a.decode(&page)
 	var ids []string
 	for _, r := range page.Items {

@@ -1,10 +1,10 @@
 package roomhttp
 
 import (
-	"encoding/json"
 	"errors"
 	"net/http"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
@@ -24,8 +24,8 @@ func (a *api) ruleOperations() []operation {
 		{
 			method: "POST", path: "/v1/rules/preview", id: "previewRepair", scope: RoomsWrite,
 			summary:     "Returns a document as the rules would repair it on its way into a new room. Nothing is stored.",
-			requestBody: asJSON(Snapshot{}),
-			status:      http.StatusOK, responseBody: asJSON(preview[Snapshot]{}), errors: []int{http.StatusNotImplemented},
+			requestBody: asJSON(apiv1.Snapshot{}),
+			status:      http.StatusOK, responseBody: asJSON(preview[apiv1.Snapshot]{}), errors: []int{http.StatusNotImplemented},
 			keys: notStored, do: a.previewRepair,
 		},
 		{
@@ -43,35 +43,19 @@ func (a *api) ruleOperations() []operation {
 	}
 }
 
-// Violation is a place where a document breaks a rule. It never has the value.
-type Violation struct {
-	Key     string          `json:"key"`
-	Field   string          `json:"field,omitempty" doc:"Missing if the whole component is wrong."`
-	Rule    string          `json:"rule"`
-	Problem string          `json:"problem" doc:"What is wrong with the field or the component, for people."`
-	Example json.RawMessage `json:"example,omitempty" doc:"A value that would be right."`
-}
-
-func shownViolations(l *rules.List) []Violation {
-	shown := make([]Violation, len(l.Items))
+func shownViolations(l *rules.List) []apiv1.Violation {
+	shown := make([]apiv1.Violation, len(l.Items))
 	for i, v := range l.Items {
-		shown[i] = Violation{v.Key, v.Field, v.Rule, v.Problem, v.Example}
+		shown[i] = apiv1.Violation{v.Key, v.Field, v.Rule, v.Problem, v.Example}
 	}
 	return shown
 }
 
-// Repairs lists what was changed in a document so that it obeys the rules.
-type Repairs struct {
-	// Repaired is a pointer so that the struct can be compared.
-	Repaired    *[]Violation `json:"repairs,omitempty" doc:"What broke the rules and was repaired: the first 1000."`
-	MoreRepairs int          `json:"moreRepairs,omitempty" doc:"How many other repairs there are."`
-}
-
-func shownRepairs(l *rules.List) Repairs {
+func shownRepairs(l *rules.List) apiv1.Repairs {
 	if l == nil || len(l.Items) == 0 {
-		return Repairs{}
+		return apiv1.Repairs{}
 	}
-	return Repairs{new(shownViolations(l)), l.More}
+	return apiv1.Repairs{new(shownViolations(l)), l.More}
 }
 
 // enableRepair turns on repair of the request's document, and records the repairs in x.
@@ -83,8 +67,8 @@ func (x *exchange) enableRepair() {
 // unprocessable is a problem with the status 422.
 type unprocessable struct {
 	Problem
-	Violations     []Violation `json:"violations,omitempty" doc:"If the change breaks the rules: the first 1000 places where it does."`
-	MoreViolations int         `json:"moreViolations,omitempty" doc:"How many others there are."`
+	Violations     []apiv1.Violation `json:"violations,omitempty" doc:"If the change breaks the rules: the first 1000 places where it does."`
+	MoreViolations int               `json:"moreViolations,omitempty" doc:"How many others there are."`
 }
 
 func breaksRules(e *rules.Error) *unprocessable {
@@ -141,7 +125,7 @@ func (a *api) getRules(x *exchange) error {
 // preview is a document as it would be repaired.
 type preview[T any] struct {
 	Document T `json:"document,omitzero" required:"false" doc:"Missing if there is nothing to repair."`
-	Repairs
+	apiv1.Repairs
 }
 
 func (a *api) previewRepair(x *exchange) error {
@@ -177,10 +161,10 @@ func (a *api) previewRepair(x *exchange) error {
 
 // checked is the outcome of a check or a repair.
 type checked struct {
-	Timestamp      int64       `json:"timestamp" doc:"That of the repair if there was one, or else of the document."`
-	Violations     []Violation `json:"violations" nullable:"false" doc:"What still breaks the rules: the first 1000."`
-	MoreViolations int         `json:"moreViolations,omitempty" doc:"How many others there are."`
-	Repairs
+	Timestamp      int64             `json:"timestamp" doc:"That of the repair if there was one, or else of the document."`
+	Violations     []apiv1.Violation `json:"violations" nullable:"false" doc:"What still breaks the rules: the first 1000."`
+	MoreViolations int               `json:"moreViolations,omitempty" doc:"How many others there are."`
+	apiv1.Repairs
 }
 
 func (a *api) checkRoom(x *exchange, repair bool) error {

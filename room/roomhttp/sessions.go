@@ -2,7 +2,6 @@ package roomhttp
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/internal/shorttext"
@@ -24,13 +24,13 @@ func (a *api) sessionOperations() []operation {
 			method: "GET", path: "/v1/rooms/{room}/sessions", id: "listSessions", scope: Sessions,
 			summary: "Lists a room's sessions on all nodes.",
 			params:  []*huma.Param{query("after", "string", "Only sessions after this one: `next` from the previous page."), pageLimit},
-			status:  http.StatusOK, responseBody: asJSON(List[Session]{}), errors: []int{http.StatusNotFound},
+			status:  http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.Session]{}), errors: []int{http.StatusNotFound},
 			do: a.listSessions,
 		},
 		{
 			method: "PATCH", path: "/v1/rooms/{room}/sessions/{session}", id: "changeSession", scope: Sessions,
 			summary:     "Changes a session's permissions, role and metadata. A new token from its client overrides them. To change them for a person, give the subject a grant.",
-			requestBody: asJSON(Regrant{}), status: http.StatusOK, responseBody: asJSON(Session{}), errors: []int{http.StatusNotFound, http.StatusConflict},
+			requestBody: asJSON(apiv1.Regrant{}), status: http.StatusOK, responseBody: asJSON(apiv1.Session{}), errors: []int{http.StatusNotFound, http.StatusConflict},
 			do: a.changeSession,
 		},
 		{
@@ -46,28 +46,8 @@ func (a *api) sessionOperations() []operation {
 	}
 }
 
-// Session is a client in a room.
-type Session struct {
-	ID          string          `json:"id"`
-	ClientID    string          `json:"clientId"`
-	Subject     *string         `json:"subject" doc:"The person, as in the history; null if the token names nobody."`
-	Permissions room.Permission `json:"permissions" enum:"readonly,readwrite"`
-	Role        string          `json:"role,omitempty" doc:"The session's role under the rules. Absent if it was given none, so that their default role applies."`
-	Metadata    json.RawMessage `json:"metadata" doc:"Metadata from the token or the webhook; null if there is none."`
-	Node        string          `json:"node" doc:"The name of the node that holds the session's socket."`
-	ConnectedAt *time.Time      `json:"connectedAt" doc:"null if it is not known."`
-	Warning     string          `json:"warning,omitempty" doc:"Names the session's role if the rules lack it. Enforced rules let such a session only read."`
-}
-
-// Regrant is a change to a session. Omitted fields are left unchanged.
-type Regrant struct {
-	Permissions *room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
-	Role        *string          `json:"role,omitempty" nullable:"true" doc:"The name of one of the rules' roles; with any other name the session only reads, and has a warning. null or an empty string selects their default role."`
-	Metadata    json.RawMessage  `json:"metadata,omitempty" doc:"Replaces the metadata; null clears it."`
-}
-
 // sessions returns the room's sessions, sorted by id. The room must exist.
-func (a *api) sessions(x *exchange) ([]Session, error) {
+func (a *api) sessions(x *exchange) ([]apiv1.Session, error) {
 	infos, err := a.config.Host.Sessions(x.r.Context(), x.room)
 	if err == nil && len(infos) == 0 {
 		_, err = a.config.Host.Info(x.r.Context(), x.room)
@@ -75,22 +55,22 @@ func (a *api) sessions(x *exchange) ([]Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	var list []Session
+	var list []apiv1.Session
 	for _, i := range infos {
 		if i.Hidden() {
 			continue
 		}
-		s := Session{ID: i.ID, ClientID: i.Client, Permissions: i.Permission, Role: i.Role, Metadata: i.Metadata, Node: cmp.Or(i.Node, a.config.Node)}
+		s := apiv1.Session{ID: i.ID, ClientID: i.Client, Permissions: i.Permission, Role: i.Role, Metadata: i.Metadata, Node: cmp.Or(i.Node, a.config.Node)}
 		s.Subject = unlessEmpty(i.Subject)
 		if err := driver.CheckRole(a.driven.Rules, i.Role); err != nil {
 			s.Warning = err.Error()
 		}
-		if at := room.SessionBegan(i.ID).UTC(); !at.IsZero() {
+		if at := driver.SessionBegan(i.ID).UTC(); !at.IsZero() {
 			s.ConnectedAt = &at
 		}
 		list = append(list, s)
 	}
-	slices.SortFunc(list, func(a, b Session) int { return strings.Compare(a.ID, b.ID) })
+	slices.SortFunc(list, func(a, b apiv1.Session) int { return strings.Compare(a.ID, b.ID) })
 	return list, nil
 }
 
@@ -99,7 +79,7 @@ func (a *api) listSessions(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return sendPage(x, list, func(s Session) string { return s.ID })
+	return sendPage(x, list, func(s apiv1.Session) string { return s.ID })
 }
 
 // sendPage sends the requested page of list, which must be sorted by id.
@@ -110,7 +90,7 @@ func sendPage[T any](x *exchange, list []T, id func(T) string) error {
 	}
 	after := x.text("after")
 	list = slices.DeleteFunc(list, func(item T) bool { return after != "" && id(item) <= after })
-	page := List[T]{Items: list[:min(limit, len(list))]}
+	page := apiv1.List[T]{Items: list[:min(limit, len(list))]}
 	if len(list) > limit {
 		last := id(list[limit-1])
 		page.Next = &last
@@ -122,14 +102,14 @@ func sendPage[T any](x *exchange, list []T, id func(T) string) error {
 }
 
 // session returns the session named in the path.
-func (a *api) session(x *exchange) (Session, error) {
+func (a *api) session(x *exchange) (apiv1.Session, error) {
 	list, err := a.sessions(x)
 	if err != nil {
-		return Session{}, err
+		return apiv1.Session{}, err
 	}
-	at := slices.IndexFunc(list, func(s Session) bool { return s.ID == x.r.PathValue("session") })
+	at := slices.IndexFunc(list, func(s apiv1.Session) bool { return s.ID == x.r.PathValue("session") })
 	if at < 0 {
-		return Session{}, room.ErrNoSession
+		return apiv1.Session{}, room.ErrNoSession
 	}
 	return list[at], nil
 }
@@ -146,7 +126,7 @@ func givenRole(decoded *string) *string {
 }
 
 func (a *api) changeSession(x *exchange) error {
-	change := Regrant{Role: new(omittedRole)}
+	change := apiv1.Regrant{Role: new(omittedRole)}
 	if err := a.bodies.decode(x, &change); err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func (a *api) describe(o *operation) *huma.Operation {
 		case status == http.StatusOK:
 			r.Content = a.content(o.responseBody, o.id+"Answer")
 		case status == http.StatusGone:
-			r.Content = a.content(types{"application/problem+json": Gone{}}, "")
+			r.Content = a.content(types{"application/problem+json": gone{}}, "")
 		case status == http.StatusUnprocessableEntity:
 			r.Content = a.content(types{"application/problem+json": unprocessable{}}, "")
 		case status >= http.StatusBadRequest:

@@ -11,7 +11,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 )
 
@@ -21,7 +23,7 @@ func (a *api) subjectOperations() []operation {
 			method: "GET", path: "/v1/rooms/{room}/subjects", id: "listSubjects", scope: Sessions,
 			summary: "Lists the subjects that have a ban or a grant in a room.",
 			params:  []*huma.Param{query("after", "string", "Only subjects after this subject: `next` from the previous page."), pageLimit},
-			status:  http.StatusOK, responseBody: asJSON(List[moderatedSubject]{}),
+			status:  http.StatusOK, responseBody: asJSON(apiv1.List[moderatedSubject]{}),
 			do: a.listSubjects,
 		},
 		{
@@ -33,7 +35,7 @@ func (a *api) subjectOperations() []operation {
 		{
 			method: "PUT", path: "/v1/rooms/{room}/subjects/{subject}/ban", id: "banSubject", scope: Sessions,
 			summary:     "Closes a subject's sessions in a room and keeps the subject out, under any clientId and on all nodes. It replaces the subject's ban.",
-			requestBody: asJSON(Banning{}), status: http.StatusNoContent,
+			requestBody: asJSON(apiv1.Banning{}), status: http.StatusNoContent,
 			do: a.banSubject,
 		},
 		{
@@ -93,9 +95,9 @@ func (a *api) moderated(x *exchange) (map[string]moderatedSubject, error) {
 		}
 		s := all[m.Subject]
 		if s.Subject = m.Subject; m.Ban {
-			s.Ban = &subjectBan{room.FromClock(m.Until), m.Reason}
+			s.Ban = &subjectBan{meta.FromClock(m.Until), m.Reason}
 		} else {
-			s.Grant = &subjectGrant{room.FromClock(m.Until), m.Permission, m.Role}
+			s.Grant = &subjectGrant{meta.FromClock(m.Until), m.Permission, m.Role}
 		}
 		all[m.Subject] = s
 	}
@@ -121,7 +123,7 @@ func (a *api) getSubject(x *exchange) error {
 }
 
 func (a *api) banSubject(x *exchange) error {
-	var b Banning
+	var b apiv1.Banning
 	if err := a.bodies.decode(x, &b); err != nil {
 		return err
 	}

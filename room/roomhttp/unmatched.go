@@ -1,38 +1,31 @@
 package roomhttp
 
 import (
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )
 
-// Unmatched is an author or a key of a request that matches nothing.
-type Unmatched struct {
-	Kind     string   `json:"kind" doc:"subject, clientId or key; or pair for a client that has changes, but none by the given subject."`
-	Name     string   `json:"name"`
-	Near     []string `json:"near" nullable:"false" doc:"A few names that may have been meant, if the caller may read the room."`
-	NearKind string   `json:"nearKind" doc:"The kind of the near names. It differs if a client was given as a subject, or the reverse."`
-}
-
-func (x *exchange) shownUnmatched(all []history.Unmatched) (shown []Unmatched) {
+func (x *exchange) shownUnmatched(all []history.Unmatched) (shown []apiv1.Unmatched) {
 	reads := x.may(RoomsRead, x.room) == nil
 	for _, u := range all {
 		if u.Near == nil || !reads {
 			u.Near, u.NearKind = []string{}, u.Kind
 		}
-		shown = append(shown, Unmatched(u))
+		shown = append(shown, apiv1.Unmatched(u))
 	}
 	return shown
 }
 
 // unmatched explains an empty result. It is only advice, so a failure gives none.
-func (x *exchange) unmatched(h *history.History, q history.Query) []Unmatched {
+func (x *exchange) unmatched(h *history.History, q history.Query) []apiv1.Unmatched {
 	all, _ := h.Unmatched(x.r.Context(), x.room, q)
 	return x.shownUnmatched(all)
 }
 
 // unmatchedKeys returns the keys of a restore that neither the room nor the earlier document has. It is
 // only advice, so a failure gives none.
-func (a *api) unmatchedKeys(x *exchange, at history.Moment, r room.Restore) []Unmatched {
+func (a *api) unmatchedKeys(x *exchange, at history.Moment, r room.Restore) []apiv1.Unmatched {
 	if r.Keys == nil {
 		return nil
 	}

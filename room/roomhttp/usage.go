@@ -7,6 +7,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/room"
 )
 
@@ -15,22 +16,13 @@ func (a *api) usageOperations() []operation {
 		method: "GET", path: "/v1/usage", id: "getUsage", scope: RoomsRead,
 		summary: "Counts rooms, sessions and stored bytes, such as those of one customer. A key that is limited to some rooms counts only those.",
 		params:  []*huma.Param{prefixParam},
-		status:  http.StatusOK, responseBody: asJSON(Usage{}), errors: []int{http.StatusNotImplemented},
+		status:  http.StatusOK, responseBody: asJSON(apiv1.Usage{}), errors: []int{http.StatusNotImplemented},
 		do: a.getUsage,
 	}}
 }
 
-// Usage is what some rooms use together.
-type Usage struct {
-	Rooms         int   `json:"rooms" doc:"Without deleted ones."`
-	Sessions      int   `json:"sessions" doc:"Connected now."`
-	DocumentBytes int64 `json:"documentBytes" doc:"The approximate size of the documents."`
-	FileBytes     int64 `json:"fileBytes" doc:"The size of the files, including those that deleted rooms still keep."`
-	HistoryBytes  int64 `json:"historyBytes" doc:"The compressed size of the snapshots, changes and versions in the archive, including those of deleted rooms; 0 without an archive."`
-}
-
 func (a *api) getUsage(x *exchange) error {
-	var usage Usage
+	var usage apiv1.Usage
 	for rooms, err := range a.permittedRooms(x, room.ListOptions{Prefix: x.text("prefix"), Limit: maxLimit, Deleted: true}) {
 		if err != nil {
 			return err
@@ -53,7 +45,7 @@ func (a *api) getUsage(x *exchange) error {
 }
 
 // addStoredBytes adds the sizes of some rooms' files and history.
-func (a *api) addStoredBytes(ctx context.Context, ids []string, to *Usage) error {
+func (a *api) addStoredBytes(ctx context.Context, ids []string, to *apiv1.Usage) error {
 	g, ctx := errgroup.WithContext(ctx)
 	add := func(total *int64, storedBytes func(context.Context, []string) (int64, error)) {
 		g.Go(func() error {

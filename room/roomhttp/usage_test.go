@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+
+	"github.com/weftsync/weft/internal/apiv1"
 )
 
 func TestUsageAndListsByPrefix(t *testing.T) {
@@ -19,12 +21,12 @@ func TestUsageAndListsByPrefix(t *testing.T) {
 	if err := x.host.Delete(t.Context(), "a12/deleted", 0); err != nil {
 		t.Fatal(err)
 	}
-	var one Room
+	var one apiv1.Room
 	x.get("/v1/rooms/a12%2Fx", key...).decode(&one)
 	for prefix, want := range map[string]struct{ rooms, sessions int }{"a1/": {maxLimit + 1, 0}, "a12/": {1, 1}, "": {maxLimit + 2, 1}, "b/": {}} {
-		var got Usage
+		var got apiv1.Usage
 		x.get("/v1/usage?prefix="+prefix, key...).decode(&got)
-		if got != (Usage{Rooms: want.rooms, Sessions: want.sessions, DocumentBytes: int64(want.rooms * one.Bytes)}) {
+		if got != (apiv1.Usage{Rooms: want.rooms, Sessions: want.sessions, DocumentBytes: int64(want.rooms * one.Bytes)}) {
 			t.Errorf("%q uses %+v, want %+v", prefix, got, want)
 		}
 	}

@@ -3,7 +3,8 @@ package roomhttp
 import (
 	"net/http"
 	"slices"
-	"time"
+
+	"github.com/weftsync/weft/internal/apiv1"
 )
 
 func (a *api) versionOperations() []operation {
@@ -11,14 +12,14 @@ func (a *api) versionOperations() []operation {
 		{
 			method: "POST", path: "/v1/rooms/{room}/versions", id: "saveVersion", scope: RoomsWrite,
 			summary:     "Gives a moment a name. Its document is kept until the version is deleted or the room is erased.",
-			requestBody: asJSON(NewVersion{}),
-			status:      http.StatusCreated, responseBody: asJSON(Version{}), errors: historyErrors,
+			requestBody: asJSON(apiv1.NewVersion{}),
+			status:      http.StatusCreated, responseBody: asJSON(apiv1.Version{}), errors: historyErrors,
 			do: a.saveVersion,
 		},
 		{
 			method: "GET", path: "/v1/rooms/{room}/versions", id: "listVersions", scope: RoomsRead,
 			summary: "Lists a room's named versions, beginning with the one saved last.",
-			status:  http.StatusOK, responseBody: asJSON(Versions{}), errors: []int{http.StatusNotFound, http.StatusNotImplemented},
+			status:  http.StatusOK, responseBody: asJSON(apiv1.Versions{}), errors: []int{http.StatusNotFound, http.StatusNotImplemented},
 			do: a.listVersions,
 		},
 		{
@@ -30,28 +31,8 @@ func (a *api) versionOperations() []operation {
 	}
 }
 
-// NewVersion says which moment to name.
-type NewVersion struct {
-	Name    string  `json:"name" doc:"Up to 200 characters. A name that several versions have means the one saved last."`
-	At      Moment  `json:"at,omitempty" doc:"A timestamp of the room, or an RFC 3339 time. Default: now."`
-	Version *string `json:"version,omitempty" doc:"Instead of at: the id or the name of another version."`
-}
-
-// Version is a named state of a room.
-type Version struct {
-	ID        string    `json:"id"`
-	Name      string    `json:"name"`
-	Timestamp int64     `json:"timestamp"`
-	Time      time.Time `json:"time" doc:"When the change that led to it was made."`
-}
-
-// Versions lists a room's versions.
-type Versions struct {
-	Versions []Version `json:"versions" nullable:"false"`
-}
-
 func (a *api) saveVersion(x *exchange) error {
-	var body NewVersion
+	var body apiv1.NewVersion
 	if err := a.bodies.decode(x, &body); err != nil {
 		return err
 	}
@@ -67,7 +48,7 @@ func (a *api) saveVersion(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.send(http.StatusCreated, Version(v))
+	return x.send(http.StatusCreated, apiv1.Version(v))
 }
 
 func (a *api) listVersions(x *exchange) error {
@@ -79,9 +60,9 @@ func (a *api) listVersions(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	shown := Versions{[]Version{}}
+	shown := apiv1.Versions{[]apiv1.Version{}}
 	for _, v := range slices.Backward(versions) {
-		shown.Versions = append(shown.Versions, Version(v))
+		shown.Versions = append(shown.Versions, apiv1.Version(v))
 	}
 	return x.send(http.StatusOK, shown)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/room/webhook"
 )
 
@@ -15,7 +16,7 @@ func (a *api) webhookOperations() []operation {
 			method: "GET", path: "/v1/webhooks", id: "listWebhooks", scope: Webhooks,
 			summary: "Lists the webhook endpoints and their delivery status.",
 			params:  []*huma.Param{query("after", "string", "Only endpoints after this one: `next` from the previous page."), pageLimit},
-			status:  http.StatusOK, responseBody: asJSON(List[webhook.Status]{}),
+			status:  http.StatusOK, responseBody: asJSON(apiv1.List[webhook.Status]{}),
 			do: a.listWebhooks,
 		},
 		{
@@ -25,40 +26,24 @@ func (a *api) webhookOperations() []operation {
 				query("endpoint", "string", "Only those for this endpoint, by its id."),
 				query("after", "string", "`next` from the previous page."), pageLimit,
 			},
-			status: http.StatusOK, responseBody: asJSON(List[webhook.Failure]{}), errors: []int{http.StatusNotFound},
+			status: http.StatusOK, responseBody: asJSON(apiv1.List[webhook.Failure]{}), errors: []int{http.StatusNotFound},
 			do: a.listFailedWebhooks,
 		},
 		{
 			method: "POST", path: "/v1/webhooks/replay", id: "replayWebhooks", scope: Webhooks,
 			summary:     "Retries failed events: all of them, those for one endpoint, or a single event.",
-			requestBody: asJSON(Replay{}),
-			status:      http.StatusOK, responseBody: asJSON(Replayed{}), errors: []int{http.StatusNotFound},
+			requestBody: asJSON(apiv1.Replay{}),
+			status:      http.StatusOK, responseBody: asJSON(apiv1.Replayed{}), errors: []int{http.StatusNotFound},
 			do: a.replayWebhooks,
 		},
 		{
 			method: "POST", path: "/v1/webhooks/test", id: "testWebhook", scope: Webhooks,
 			summary:     "Sends an event of the type webhook.test to an endpoint, once.",
-			requestBody: asJSON(WebhookTest{}),
+			requestBody: asJSON(apiv1.WebhookTest{}),
 			status:      http.StatusNoContent, errors: []int{http.StatusNotFound, http.StatusBadGateway},
 			do: a.testWebhook,
 		},
 	}
-}
-
-// Replay selects the events to retry.
-type Replay struct {
-	Endpoint string `json:"endpoint,omitempty" doc:"The id of an endpoint; without it, all."`
-	ID       string `json:"id,omitempty" doc:"The id of an event, as in its header webhook-id; without it, all."`
-}
-
-// Replayed reports how many events will be retried.
-type Replayed struct {
-	Replayed int `json:"replayed"`
-}
-
-// WebhookTest names the endpoint to send a test event to.
-type WebhookTest struct {
-	Endpoint string `json:"endpoint" doc:"The id of an endpoint."`
 }
 
 // page sends the requested page of a sorted list. key returns an item's cursor.
@@ -67,7 +52,7 @@ func page[T any](x *exchange, list []T, key func(T) string) error {
 	if err != nil {
 		return err
 	}
-	after, p := x.text("after"), List[T]{Items: []T{}}
+	after, p := x.text("after"), apiv1.List[T]{Items: []T{}}
 	for _, item := range list {
 		if after != "" && key(item) <= after {
 			continue
@@ -116,7 +101,7 @@ func (a *api) listFailedWebhooks(x *exchange) error {
 }
 
 func (a *api) replayWebhooks(x *exchange) error {
-	var which Replay
+	var which apiv1.Replay
 	desk, err := a.desk()
 	if err == nil {
 		err = a.bodies.decode(x, &which)
@@ -131,11 +116,11 @@ func (a *api) replayWebhooks(x *exchange) error {
 	if n == 0 && which.ID != "" {
 		return problem(http.StatusNotFound, "no failed event has this id; GET /v1/webhooks/failed lists them")
 	}
-	return x.send(http.StatusOK, Replayed{n})
+	return x.send(http.StatusOK, apiv1.Replayed{n})
 }
 
 func (a *api) testWebhook(x *exchange) error {
-	var which WebhookTest
+	var which apiv1.WebhookTest
 	desk, err := a.desk()
 	if err == nil {
 		err = a.bodies.decode(x, &which)

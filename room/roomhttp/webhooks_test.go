@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
 )
@@ -47,13 +48,13 @@ func TestWebhooks(t *testing.T) {
 	x := start(t, func(c *Config) {
 		c.Webhooks = &webhook.Desk{Sender: sender, Queues: func() []webhook.Queue { return []webhook.Queue{queue} }}
 	})
-	var endpoints List[webhook.Status]
+	var endpoints apiv1.List[webhook.Status]
 	x.get("/v1/webhooks").decode(&endpoints)
 	if len(endpoints.Items) != 2 || endpoints.Items[0].Failed+endpoints.Items[1].Failed != 3 || endpoints.Next != nil {
 		t.Errorf("%+v", endpoints)
 	}
 	x.get("/v1/webhooks/failed?limit=2").is(200, `{"items":[{"id":"`+ids[0]+`","endpoint":"`+good.Name()+`","type":"room.created","room":"r","sequence":1,"time":"*","tries":9,"error":"no"},"*"],"next":"`+ids[1]+" "+good.Name()+`"}`)
-	var rest List[webhook.Failure]
+	var rest apiv1.List[webhook.Failure]
 	x.get("/v1/webhooks/failed?endpoint=" + good.Name() + "&after=" + ids[1] + "%20" + good.Name()).decode(&rest)
 	if len(rest.Items) != 1 || rest.Items[0].ID != ids[2] {
 		t.Errorf("%+v", rest)

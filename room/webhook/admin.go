@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 )
 
@@ -146,7 +147,7 @@ func (d *Desk) Test(ctx context.Context, endpoint string) error {
 	targets, _ := d.Sender.currentTargets()
 	for _, t := range targets {
 		if t.name == endpoint {
-			now := room.Clock(time.Now())
+			now := meta.Clock(time.Now())
 			if err := post(ctx, d.Sender.client, &t.Endpoint, &Event{Notice: room.Notice{Kind: Tested, Sequence: now, At: now}}); err != nil {
 				return &NotTaken{err}
 			}

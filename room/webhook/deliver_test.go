@@ -17,6 +17,7 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 )
 
@@ -127,7 +128,7 @@ func closeQueue(t *testing.T, q *File) {
 
 // happen appends the nth event of a room.
 func happen(q *File, id string, n int) {
-	now := room.Clock(time.Now())
+	now := meta.Clock(time.Now())
 	notice := room.Notice{Kind: room.DocumentChanged, Sequence: now, At: now, From: int64(n - 1), To: int64(n)}
 	q.Append(id, room.NoticeMark{Last: now, Changed: int64(n), Created: true}, []room.Notice{notice})
 }

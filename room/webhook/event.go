@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 )
 
@@ -59,7 +61,7 @@ type PayloadData struct {
 	Permission  room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
 	Role        string          `json:"role,omitempty" doc:"The session's role. Absent if none was named for the session."`
 	Metadata    json.RawMessage `json:"metadata,omitempty" doc:"What the authorizer granted the session, if anything."`
-	Cause       room.Cause      `json:"cause,omitempty" doc:"Why the session left: closed, kicked, refused, timeout, limit, drained or node_died."`
+	Cause       engine.Cause    `json:"cause,omitempty" doc:"Why the session left: closed, kicked, refused, timeout, limit, drained or node_died."`
 	From        *int64          `json:"from,omitempty" doc:"The document's timestamp before the changes."`
 	To          *int64          `json:"to,omitempty" doc:"The document's timestamp after the changes."`
 	Authors     []Author        `json:"authors,omitzero" nullable:"false" doc:"Who made the changes, each once and at most 100. The last editor is first."`
@@ -75,7 +77,7 @@ type Author struct {
 	Client     string  `json:"clientId" doc:"The client that this author used last."`
 }
 
-func authorsOf(as *room.Authors) (list []Author, more *bool) {
+func authorsOf(as *meta.Authors) (list []Author, more *bool) {
 	if as == nil { // an earlier release has queued the event, and may have sent it without
 		return nil, nil
 	}
@@ -95,7 +97,7 @@ func unlessEmpty(s string) *string {
 
 // Payload returns the request body for the event. It is the same every time.
 func (e *Event) Payload() ([]byte, error) {
-	p := Payload{Type: e.Kind, Timestamp: room.FromClock(e.At), Data: PayloadData{Room: e.Room, Sequence: e.Sequence, Unreported: e.Unreported, Cause: e.Cause}}
+	p := Payload{Type: e.Kind, Timestamp: meta.FromClock(e.At), Data: PayloadData{Room: e.Room, Sequence: e.Sequence, Unreported: e.Unreported, Cause: e.Cause}}
 	switch e.Kind {
 	case room.DocumentChanged:
 		p.Data.From, p.Data.To = &e.From, &e.To

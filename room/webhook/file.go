@@ -19,6 +19,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/logfile"
 	"github.com/weftsync/weft/internal/osfile"
 	"github.com/weftsync/weft/room"
@@ -284,7 +285,7 @@ func (q *File) KeepMark(id string, mark room.NoticeMark) {
 func (q *File) Refused(id string, r Refusals) {
 	q.mu.Lock()
 	defer q.unlockAndWrite()
-	now := room.Clock(time.Now())
+	now := meta.Clock(time.Now())
 	e := &Event{Room: id, Notice: room.Notice{Kind: SessionRefused, Sequence: now, At: now}, Refused: &r}
 	var mark *room.NoticeMark
 	if t := q.rooms[id]; t != nil {

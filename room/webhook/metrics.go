@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 type metrics struct {
@@ -68,7 +68,7 @@ func (m *metrics) untrack(l *lane) {
 	delete(m.lanes, l)
 }
 
-func happened(e *Event) time.Time { return room.FromClock(e.At) }
+func happened(e *Event) time.Time { return meta.FromClock(e.At) }
 
 // observe records the lane's backlog.
 func (l *lane) observe() {

@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
@@ -103,9 +104,9 @@ func Open(ctx context.Context, c Config) (*Archive, error) {
 	return a, nil
 }
 
-// HasSpace implements [room.Spacious]. Only a folder knows its space.
+// HasSpace implements [driver.Spacious]. Only a folder knows its space.
 func (a *Archive) HasSpace(bytes int64) bool {
-	backend, knows := a.store.Backend.(room.Spacious)
+	backend, knows := a.store.Backend.(driver.Spacious)
 	return !knows || backend.HasSpace(bytes)
 }
 

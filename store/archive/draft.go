@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/rooms"
@@ -125,7 +126,7 @@ func needsSnapshot(changes []room.Change) bool {
 func (d *draft) snapshotDue(final bool, now int64) bool {
 	latest := d.Latest()
 	return latest.Seq < d.Seq && (final || d.Weight > max(latest.Size, minWeight) ||
-		len(d.SegmentsAfter(latest.Seq)) > rooms.MaxSegmentsBehind || room.FromClock(now).Sub(room.FromClock(latest.Time)) >= snapshotInterval)
+		len(d.SegmentsAfter(latest.Seq)) > rooms.MaxSegmentsBehind || meta.FromClock(now).Sub(meta.FromClock(latest.Time)) >= snapshotInterval)
 }
 
 // uploadStates adds the uploads for the changes that carry their resulting document. The uploads point into

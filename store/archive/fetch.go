@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
@@ -76,7 +77,7 @@ func (a *Archive) Summaries(ctx context.Context, ids []string) (map[string]Summa
 		if h != nil {
 			s = Summary{Info: room.Info{ID: ids[i], Timestamp: h.Timestamp, Keys: h.Keys, Bytes: h.Bytes}, Exists: h.Exists}
 			if h.Changed > 0 {
-				s.Info.LastChange = new(room.FromClock(h.Changed))
+				s.Info.LastChange = new(meta.FromClock(h.Changed))
 			}
 		} else if !objects.IsDamage(err) {
 			return err
@@ -123,7 +124,7 @@ func (a *Archive) ListRooms(ctx context.Context, prefix, after string, limit int
 	rooms := make([]room.Stored, len(ids))
 	err = a.eachHead(ctx, ids, func(i int, h *format.Head, err error) error {
 		if rooms[i].ID = ids[i]; h != nil {
-			rooms[i].Changed = room.FromClock(h.Saved)
+			rooms[i].Changed = meta.FromClock(h.Saved)
 		}
 		if objects.IsDamage(err) {
 			return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/lease"
@@ -23,7 +24,7 @@ func (a *Archive) WentBack(ctx context.Context) (time.Time, error) {
 	if err != nil || rec.WentBack == 0 {
 		return time.Time{}, err
 	}
-	return room.FromClock(rec.WentBack), nil
+	return meta.FromClock(rec.WentBack), nil
 }
 
 // Release removes the cluster or node from the lease record, so that another cluster or node may use the archive. The
@@ -96,7 +97,7 @@ func (h *leaseholder) Close(ctx context.Context, release bool) error {
 // Fetch is [Archive.Fetch] for a room that is about to be served. If a rollback may have lost later states, the room
 // takes its next timestamp from the clock, and asks clients to resend the changes that it lacks.
 func (h *leaseholder) Fetch(ctx context.Context, id string, reserve func(bytes int) error) (*Room, error) {
-	began := room.Clock(time.Now()) // the caller may resume the room again, and needs a later time for that
+	began := meta.Clock(time.Now()) // the caller may resume the room again, and needs a later time for that
 	stored, err := h.archive.Fetch(ctx, id, reserve)
 	if err != nil {
 		return nil, err

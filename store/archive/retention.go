@@ -8,7 +8,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
 )
@@ -35,7 +35,7 @@ func (a *Archive) horizon(now time.Time) int64 {
 	if a.retention < 0 {
 		return math.MaxInt64
 	}
-	return room.Clock(now.Add(-a.retention))
+	return meta.Clock(now.Add(-a.retention))
 }
 
 // thinningDue reports whether a room's history expired long enough ago. The delay lets thinning work in batches.
@@ -57,12 +57,12 @@ func (a *Archive) expired(h *format.Head, at time.Time) bool {
 	switch {
 	case a.retention == Forever:
 		return false
-	case has && first.Start < room.Clock(at.Add(-max(a.retention, 0))):
+	case has && first.Start < meta.Clock(at.Add(-max(a.retention, 0))):
 		return true
 	case a.retention < 0:
 		return !has && len(h.Snapshots)+len(h.Volumes) > 1
 	}
-	return h.Thinned.Daily != 0 && h.Thinned.Daily < room.Clock(at.Add(-year))
+	return h.Thinned.Daily != 0 && h.Thinned.Daily < meta.Clock(at.Add(-year))
 }
 
 // thin takes one thinning step after a write, if the room is due and no other room is being thinned. A failure does not
@@ -106,7 +106,7 @@ func (a *Archive) thinAll(ctx context.Context, id string, now time.Time, due fun
 
 // round is the stored progress of a periodic pass through all heads, which thins idle rooms.
 type round struct {
-	Began    int64  `json:"began"`           // when this round began, as a [room.Clock] time
+	Began    int64  `json:"began"`           // when this round began, as a [meta.Clock] time
 	Previous int64  `json:"previous"`        // when the previous round began
 	After    string `json:"after,omitempty"` // the key of the last head that was visited
 	Done     bool   `json:"done,omitempty"`
@@ -132,10 +132,10 @@ func (a *Archive) continueRound(ctx context.Context, now time.Time) error {
 		r = round{Done: true}
 	}
 	if r.Done {
-		if now.Sub(room.FromClock(r.Began)).Abs() < min(max(a.retention/4, time.Hour), 7*day) {
+		if now.Sub(meta.FromClock(r.Began)).Abs() < min(max(a.retention/4, time.Hour), 7*day) {
 			return nil
 		}
-		r = round{Began: room.Clock(now), Previous: r.Began}
+		r = round{Began: meta.Clock(now), Previous: r.Began}
 	}
 	keys, err := a.store.List(ctx, format.HeadsPrefix, r.After, objects.PageSize)
 	if err != nil || len(keys) == 0 && tag == "" {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/wal"
@@ -46,7 +47,7 @@ var (
 //
 // The lease record names the node and its incarnation ([Place.Born]), which changes after every unclean stop. A head
 // from an earlier incarnation may lack changes that clients have seen, so such a room resumes its timestamps from the
-// clock; see [room.Forgotten].
+// clock; see [meta.Forgotten].
 type Single struct {
 	housed // lets Weft's own packages find the write-ahead log
 	withFiles
@@ -69,7 +70,7 @@ type Single struct {
 
 var _ interface {
 	room.Archive
-	room.Purger
+	driver.Purger
 } = (*Single)(nil)
 
 // Single takes the archive over for one node. A single node that holds it is asked to hand over, and
@@ -160,7 +161,7 @@ func (s *Single) LoadAfforded(ctx context.Context, id string, reserve func(bytes
 	case r.Place.Born == s.incarnation:
 		return r.Snapshot, nil
 	}
-	return r.Snapshot.Resume(room.Clock(time.Now())), nil
+	return r.Snapshot.Resume(meta.Clock(time.Now())), nil
 }
 
 // Save implements [room.Storage]. It replaces whatever the archive has, and records no changes.
@@ -212,10 +213,10 @@ func (s *Single) write(ctx context.Context, id string, u Update, write func(cont
 	return err
 }
 
-// HasSpace implements [room.Spacious].
+// HasSpace implements [driver.Spacious].
 func (s *Single) HasSpace(bytes int64) bool { return s.archive.HasSpace(bytes) }
 
-// Purge implements [room.Purger].
+// Purge implements [driver.Purger].
 func (s *Single) Purge(ctx context.Context, id string) error { return s.archive.Sweep(ctx, id) }
 
 // Salvage is [Archive.Salvage].

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
 )
@@ -56,7 +56,7 @@ func (a *Archive) thinFiles(ctx context.Context, id string, h *format.Head) {
 	if h.Exists || h.Changed == 0 {
 		return
 	}
-	if _, _, err := a.store.Files().Room(id, h.Erased).RemoveUnused(ctx, filestore.Pruning{Before: room.FromClock(h.Changed), Texts: a.store.History(ctx, id)}); err != nil {
+	if _, _, err := a.store.Files().Room(id, h.Erased).RemoveUnused(ctx, filestore.Pruning{Before: meta.FromClock(h.Changed), Texts: a.store.History(ctx, id)}); err != nil {
 		a.store.WarnOrphans(id, err)
 	}
 }
@@ -81,7 +81,7 @@ func (t *thinner) thin(ctx context.Context, now time.Time) (more bool, err error
 	if err != nil {
 		return false, err
 	}
-	t.Snapshots, t.Origin, t.Thinned.At = slices.Clone(t.Snapshots), false, room.Clock(now)
+	t.Snapshots, t.Origin, t.Thinned.At = slices.Clone(t.Snapshots), false, meta.Clock(now)
 	if len(ends) > 0 {
 		if t.archive.retention < 0 {
 			ends = ends[len(ends)-1:]
@@ -103,11 +103,11 @@ func (t *thinner) thin(ctx context.Context, now time.Time) (more bool, err error
 }
 
 func sameDay(a, b int64) bool {
-	return room.FromClock(a).Truncate(day).Equal(room.FromClock(b).Truncate(day))
+	return meta.FromClock(a).Truncate(day).Equal(meta.FromClock(b).Truncate(day))
 }
 
 func sameMonth(a, b int64) bool {
-	x, y := room.FromClock(a), room.FromClock(b)
+	x, y := meta.FromClock(a), meta.FromClock(b)
 	return x.Year() == y.Year() && x.Month() == y.Month()
 }
 
@@ -203,7 +203,7 @@ func (t *thinner) dropChanges(ctx context.Context, last dayEnd) error {
 
 // dropStates reduces the snapshots in thinned history to the last of each day, and after a year of each month.
 func (t *thinner) dropStates(now time.Time) {
-	all, dropped, monthly := t.Snapshots, t.ListedAfter(), room.Clock(now.Add(-year))
+	all, dropped, monthly := t.Snapshots, t.ListedAfter(), meta.Clock(now.Add(-year))
 	t.Snapshots, t.Thinned.Daily = nil, 0
 	for i, s := range all {
 		if i+1 < len(all) && all[i+1].Seq <= dropped {

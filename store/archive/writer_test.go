@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
@@ -136,7 +137,7 @@ func TestWhenASnapshotIsWritten(t *testing.T) {
 		"an edit":           {func(o *Owner) { o.Edit("b") }, 1, "edit edit"},
 		"a segment":         {func(o *Owner) { o.LargeEdit() }, 1, "edit edit"},
 		"heavy changes":     {func(o *Owner) { o.LargeEdit().Write().LargeEdit().LargeEdit().LargeEdit() }, 2, "edit edit edit edit edit"},
-		"the next day":      {func(o *Owner) { o.Now += room.Clock(time.Unix(24*3600, 0)); o.Edit("b") }, 2, "edit edit"},
+		"the next day":      {func(o *Owner) { o.Now += meta.Clock(time.Unix(24*3600, 0)); o.Edit("b") }, 2, "edit edit"},
 		"a lost change":     {func(o *Owner) { o.Edit("b").Edit("c").Edit("d").Changes[1] = room.Change{} }, 2, "edit gap edit"},
 		"all changes lost":  {func(o *Owner) { o.Edit("b").Changes = nil }, 2, "edit gap"},
 		"no patches":        {func(o *Owner) { o.Edit("b").Edit("c").Changes[0].Patches = nil }, 2, "edit edit edit"},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
 )
@@ -168,7 +169,7 @@ func TestARoomFromAnotherRedisTakesItsTimestampsFromTheClock(t *testing.T) {
 		pass(interval)
 		a.kill()
 		s.redis.FlushAll(s.ctx)
-		lost := room.Clock(time.Now())
+		lost := meta.Clock(time.Now())
 		if next := s.start("b").open("r").draw("more/N"); next.Len() != 2 || next.Timestamp() < lost {
 			s.Errorf("the room is %s", textOf(next))
 		}

@@ -25,6 +25,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
@@ -282,7 +283,7 @@ func (r *resident) document() *room.Snapshot { return r.state.Document().Snapsho
 // apply applies a request, and returns the document after it.
 func (r *resident) apply(q *request.Request) *room.Snapshot {
 	r.applied = r.node.entry()
-	effects := r.state.Apply(engine.Event{Kind: engine.Asked, Request: q, Now: room.Clock(time.Now())})
+	effects := r.state.Apply(engine.Event{Kind: engine.Asked, Request: q, Now: meta.Clock(time.Now())})
 	r.node.testBackends.check(effects[len(effects)-1].Answer.Err())
 	r.node.Changed(r.applied, &replog.Recorded{Room: r.id, Changed: true, Changes: r.state.Changes()})
 	return r.document()

@@ -16,6 +16,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room"
@@ -181,7 +182,7 @@ func (p *Partition) adopt(ctx context.Context) error {
 	born, lost, archive := p.born, p.lost, p.config.Store.ID()
 	p.mu.Unlock()
 	if at := p.config.Lease.Rollbacks().Last; !at.IsZero() { // it then counts as another archive
-		archive += " " + strconv.FormatInt(room.Clock(at), 10)
+		archive += " " + strconv.FormatInt(meta.Clock(at), 10)
 	}
 	k := p.env.Keys
 	reply, err := p.run(ctx, schema.ArchiveAdoptScript, []string{k.Due(p.number), k.Rooms(p.number)}, born, p.owner.Previous, lost.String(), archive).Slice()

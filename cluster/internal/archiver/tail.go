@@ -132,7 +132,7 @@ func parseChanges(text []byte) (list []room.Change) {
 	for r := replog.NewReader(text); len(r.Data) > 0; {
 		c := room.Change{
 			Before: int64(r.Uint()), Timestamp: int64(r.Uint()), Time: int64(r.Uint()),
-			Kind: room.ChangeKind(r.Text()), Client: string(r.Text()), Subject: string(r.Text()), Flips: r.Text(),
+			Kind: document.ChangeKind(r.Text()), Client: string(r.Text()), Subject: string(r.Text()), Flips: r.Text(),
 		}
 		if patches := r.Text(); len(patches) > 0 {
 			c.Patches = patches

@@ -7,8 +7,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room"
 )
 
 // Pin keeps a room in Redis until it is [Partition.Evicted]. The owner calls it before it reads the
@@ -59,7 +59,7 @@ func (p *Partition) Thaw(ctx context.Context, name string, before replog.Partiti
 
 // CheckpointOf returns the checkpoint that [Partition.Thaw] would store.
 func (p *Partition) CheckpointOf(ctx context.Context, name string, before replog.PartitionCheckpoint, reserve func(int) error) (*checkpoint.Checkpoint, error) {
-	began := room.Clock(time.Now())
+	began := meta.Clock(time.Now())
 	cold, err := p.Fetch(ctx, name, reserve)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
@@ -270,7 +271,7 @@ func TestABanThatOnlyTheArchiveHasOutlastsLaterEdits(t *testing.T) {
 		r.draw("later/N")
 		r.save()
 		pass(interval)
-		if got := b.recovered.Load(); got == nil || engine.NewState(got, room.Limits{}).Bars("eve", room.Clock(time.Now())) == nil {
+		if got := b.recovered.Load(); got == nil || engine.NewState(got, room.Limits{}).Bars("eve", meta.Clock(time.Now())) == nil {
 			s.Fatal("the room is not given its ban")
 		}
 	})

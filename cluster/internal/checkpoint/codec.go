@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 )
 
@@ -105,15 +106,15 @@ func decodeOrder(text []byte) (ids []string, ok bool) {
 	return ids, !r.bad
 }
 
-// pageParser reads pages, which old checkpoints have as JSON; see [room.PageParser].
+// pageParser reads pages, which old checkpoints have as JSON; see [document.PageParser].
 type pageParser interface {
 	Parse(page []byte) error
-	Snapshot(timestamp int64, forgotten ...room.Forgotten) (s *room.Snapshot, samePages bool)
+	Snapshot(timestamp int64, forgotten ...meta.Forgotten) (s *room.Snapshot, samePages bool)
 }
 
 func newPageParser(pages, version int) pageParser {
 	if version < format.Packed {
-		return new(room.PageParser)
+		return new(document.PageParser)
 	}
 	return document.NewPageDecoder(pages)
 }
@@ -163,7 +164,7 @@ func decodeDirectory(text string, n int) (pages []storedPage, ok bool) {
 	return pages, !r.bad && len(pages) == n
 }
 
-func encodeForgotten(list []room.Forgotten) (b []byte) {
+func encodeForgotten(list []meta.Forgotten) (b []byte) {
 	for _, f := range list {
 		b = appendPair(b, f.After, f.Before)
 	}
@@ -171,12 +172,12 @@ func encodeForgotten(list []room.Forgotten) (b []byte) {
 }
 
 // decodeForgotten reverses encodeForgotten; ok is false if text is malformed.
-func decodeForgotten(text []byte) (list []room.Forgotten, ok bool) {
-	ok = eachPair(text, func(after, before int64) { list = append(list, room.Forgotten{After: after, Before: before}) })
+func decodeForgotten(text []byte) (list []meta.Forgotten, ok bool) {
+	ok = eachPair(text, func(after, before int64) { list = append(list, meta.Forgotten{After: after, Before: before}) })
 	return list, ok
 }
 
-func encodeWritten(list []room.Written) (b []byte) {
+func encodeWritten(list []document.Written) (b []byte) {
 	for _, w := range list {
 		b = appendPair(b, w.Upto, w.Before)
 	}
@@ -184,8 +185,8 @@ func encodeWritten(list []room.Written) (b []byte) {
 }
 
 // decodeWritten reverses encodeWritten; ok is false if text is malformed.
-func decodeWritten(text []byte) (list []room.Written, ok bool) {
-	ok = eachPair(text, func(upto, before int64) { list = append(list, room.Written{Upto: upto, Before: before}) })
+func decodeWritten(text []byte) (list []document.Written, ok bool) {
+	ok = eachPair(text, func(upto, before int64) { list = append(list, document.Written{Upto: upto, Before: before}) })
 	return list, ok
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 )
 
@@ -123,7 +124,7 @@ func TestDirectoryCodec(t *testing.T) {
 }
 
 func TestForgottenCodec(t *testing.T) {
-	for _, list := range [][]room.Forgotten{nil, {{After: 0, Before: 1}}, {{After: 3, Before: 1 << 40}, {After: 1<<40 + 7, Before: maxTimestamp}}} {
+	for _, list := range [][]meta.Forgotten{nil, {{After: 0, Before: 1}}, {{After: 3, Before: 1 << 40}, {After: 1<<40 + 7, Before: maxTimestamp}}} {
 		text := encodeForgotten(list)
 		got, ok := decodeForgotten(text)
 		if !ok || !reflect.DeepEqual(got, list) {

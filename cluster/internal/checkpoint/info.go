@@ -25,7 +25,7 @@ func encodeInfo(s *room.Snapshot, sessions []engine.SessionState) string {
 	}
 	changed := int64(0)
 	if info.LastChange != nil {
-		changed = room.Clock(*info.LastChange)
+		changed = meta.Clock(*info.LastChange)
 	}
 	return fmt.Sprintf("%d %d %d %d", info.Keys, info.Bytes, changed, info.Sessions)
 }
@@ -37,7 +37,7 @@ func decodeInfo(text string) (info room.Info, ok bool) {
 		return info, false
 	}
 	if changed > 0 {
-		at := room.FromClock(changed)
+		at := meta.FromClock(changed)
 		info.LastChange = &at
 	}
 	return info, true

@@ -243,7 +243,7 @@ type saveAttempt struct {
 }
 
 // page queues a page and returns its number of parts. It may write queued parts ahead.
-func (w *saveAttempt) page(ctx context.Context, page int, p room.Page) (parts int, err error) {
+func (w *saveAttempt) page(ctx context.Context, page int, p document.Page) (parts int, err error) {
 	for text := range slices.Chunk(document.EncodePage(p), partBytes) {
 		if len(w.parts) > 0 && w.size+len(text) > writeBytes {
 			if err := w.writeAhead(ctx); err != nil {

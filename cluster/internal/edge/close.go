@@ -56,7 +56,7 @@ func (e *Edge) Missed() {
 		for _, r := range p.rooms {
 			for _, s := range slices.Clone(r.subscribers) {
 				if s.joined {
-					e.removeLocked(s, room.CauseLimit)
+					e.removeLocked(s, engine.CauseLimit)
 					left = append(left, s.Socket)
 				} else {
 					e.closeSubscriberLocked(s, closeMissed)
@@ -98,7 +98,7 @@ func (e *Edge) CloseAll(c wire.Close) {
 // the session stays until the client answers the close, so that messages it has just sent still
 // count.
 func (e *Edge) dismissLocked(s *subscriber, c wire.Close) {
-	if socket, ok := s.Socket.(room.ClosesGently); ok && s.joined {
+	if socket, ok := s.Socket.(driver.ClosesGently); ok && s.joined {
 		socket.CloseGently(c)
 		return
 	}

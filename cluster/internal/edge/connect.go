@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
@@ -56,7 +57,7 @@ func (e *Edge) admit(roomID string, o room.ConnectOptions) (*subscriber, error) 
 		return nil, ErrLeft
 	}
 	if e.refusing.Load() && !engine.IsHidden(s.Session) {
-		return nil, room.ErrDrained
+		return nil, driver.ErrDrained
 	}
 	r := p.rooms[roomID]
 	if r == nil {
@@ -105,7 +106,7 @@ func (s *subscriber) abortJoin(why error) error {
 		return err
 	default:
 	}
-	s.edge.removeLocked(s, room.CauseClosed)
+	s.edge.removeLocked(s, engine.CauseClosed)
 	return fmt.Errorf("join room %q: %w", s.Room, why)
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/wire"
@@ -131,16 +132,16 @@ func TestLeavingEdgeServesBackendsUntilItFailsThem(t *testing.T) {
 			}
 			return socket, err
 		}
-		page, _ := join(room.NewSessionID())
-		feed, _ := join(room.NewHiddenSessionID())
+		page, _ := join(driver.NewSessionID())
+		feed, _ := join(driver.NewHiddenSessionID())
 		e.ClosePaced(t.Context(), wire.CloseRestart)
 		if len(page.Recorded()) != 1 || len(feed.Recorded()) != 0 {
 			t.Errorf("the page got %q, and the feed %q", page.Recorded(), feed.Recorded())
 		}
-		if _, err := join(room.NewSessionID()); !errors.Is(err, ErrLeft) {
+		if _, err := join(driver.NewSessionID()); !errors.Is(err, ErrLeft) {
 			t.Errorf("a new page got %v", err)
 		}
-		agent, err := join(room.NewSessionID() + engine.AgentMark)
+		agent, err := join(driver.NewSessionID() + engine.AgentMark)
 		if err != nil {
 			t.Errorf("a backend's presence got %v", err)
 		}

@@ -6,9 +6,9 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/span"
 	"github.com/weftsync/weft/internal/wire"
-	"github.com/weftsync/weft/room"
 )
 
 const (
@@ -234,11 +234,11 @@ func (e *Edge) closeBuildingLocked(p *partition) {
 // closeSubscriberLocked closes a socket and removes its session.
 func (e *Edge) closeSubscriberLocked(s *subscriber, c wire.Close) {
 	s.endLocked(c)
-	e.removeLocked(s, room.CauseOf(c))
+	e.removeLocked(s, engine.CauseOf(c))
 }
 
 // removeLocked removes a session from the edge and queues its leave for the log.
-func (e *Edge) removeLocked(s *subscriber, why room.Cause) {
+func (e *Edge) removeLocked(s *subscriber, why engine.Cause) {
 	if s.left.Swap(true) {
 		return
 	}
@@ -258,7 +258,7 @@ func (e *Edge) removeLocked(s *subscriber, why room.Cause) {
 	e.countSession(s, -1)
 	if e.env.Ctx.Err() == nil {
 		it := replog.Item{Kind: replog.ItemLeave, Room: s.Room, Session: s.Session, Client: s.client}
-		if why != room.CauseClosed {
+		if why != engine.CauseClosed {
 			it.Kind, it.Close.Reason = replog.ItemDisconnect, string(why)
 		}
 		e.send(p, nil, it)

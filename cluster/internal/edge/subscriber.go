@@ -70,7 +70,7 @@ func newSubscriber(e *Edge, p *partition, roomID string, o room.ConnectOptions) 
 	driver.ChooseRole(e.inbound, &s.grant)
 	e.inbound.Granted(&s.Intake.Refresher, s.grant)
 	s.grant.Claims, s.grant.Subject = nil, engine.AuthorOf(o.Grant)
-	s.Room, s.Session, s.Socket, s.Sending = roomID, cmp.Or(o.ID, room.NewSessionID()), o.Socket, &e.sending
+	s.Room, s.Session, s.Socket, s.Sending = roomID, cmp.Or(o.ID, driver.NewSessionID()), o.Socket, &e.sending
 	s.Intake.Authorize = o.OnTokenRefresh
 	return s
 }
@@ -90,10 +90,10 @@ func (s *subscriber) Info() (room.SessionInfo, error) {
 	}, nil
 }
 
-func (s *subscriber) Leave() { s.LeaveFor(room.CauseClosed) }
+func (s *subscriber) Leave() { s.LeaveFor(engine.CauseClosed) }
 
-// LeaveFor implements [room.LeavesFor].
-func (s *subscriber) LeaveFor(why room.Cause) {
+// LeaveFor implements [driver.LeavesFor].
+func (s *subscriber) LeaveFor(why engine.Cause) {
 	s.partition.mu.Lock()
 	defer s.partition.mu.Unlock()
 	s.edge.removeLocked(s, why)

@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/testutil/queuetest"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
@@ -88,7 +89,7 @@ func TestQueue(t *testing.T) {
 
 // After a takeover, some of the new owner's events are already queued.
 func testTakeover(t *testing.T, o *owned) {
-	now := room.Clock(time.Now())
+	now := meta.Clock(time.Now())
 	first, second := NewWriter(o.Queue, 0), NewWriter(o.Queue, 0)
 	first.Put(of("a", now+1), of("b", now+1), of("a", now+2))
 	o.flush(t, first)
@@ -116,7 +117,7 @@ func testTakeover(t *testing.T, o *owned) {
 // Refusals are not in any log. Their sequences must not suppress events that come from the log.
 func testRefused(t *testing.T, o *owned) {
 	w := NewWriter(o.Queue, 0)
-	now := room.Clock(time.Now())
+	now := meta.Clock(time.Now())
 	refuse := func(id, client string) {
 		t.Helper()
 		if noted, err := o.Refused(t.Context(), id, webhook.Refusals{Count: 2, Client: client}); !noted || err != nil {
@@ -185,7 +186,7 @@ func testRefused(t *testing.T, o *owned) {
 
 func testFull(t *testing.T, o *owned) {
 	w := NewWriter(o.Queue, 10)
-	now, dropped := room.Clock(time.Now()), 0
+	now, dropped := meta.Clock(time.Now()), 0
 	for n := range int64(3 * appendBatchSize) {
 		w.Put(of("a", now+n))
 	}
@@ -197,7 +198,7 @@ func testFull(t *testing.T, o *owned) {
 
 func testBytes(t *testing.T, o *owned) {
 	w := NewWriter(o.Queue, 0)
-	now, limit := room.Clock(time.Now()), int64(100<<10)
+	now, limit := meta.Clock(time.Now()), int64(100<<10)
 	for n := range int64(500) {
 		e := of("a", now+n)
 		e.Session = &room.SessionInfo{Client: strings.Repeat("c", 3000)}
@@ -214,7 +215,7 @@ func TestQueueDetectsRedisDataLoss(t *testing.T) {
 	server := clustertest.StartRollbackRedis(t)
 	o := newOwned(t, server.Client)
 	w := NewWriter(o.Queue, 0)
-	now := room.Clock(time.Now())
+	now := meta.Clock(time.Now())
 	w.Put(of("a", now), of("b", now))
 	o.flush(t, w)
 	moment := server.Moment()

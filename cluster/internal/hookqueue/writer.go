@@ -34,7 +34,7 @@ type bufferedEvent struct {
 const (
 	// MaxEvents is the default limit on the events in a partition's queue.
 	MaxEvents = 100_000
-	// dedupWindow is one day in [room.Clock] units. A repeated event is never that old, unless there
+	// dedupWindow is one day in [meta.Clock] units. A repeated event is never that old, unless there
 	// has been no event since.
 	dedupWindow = 24 * 3600 * 100_000
 	// appendBatchSize is how many events one script appends.

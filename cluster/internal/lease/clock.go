@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 // recordClock records a reading of Redis's clock taken between began (relative to start) and now.
@@ -22,6 +22,6 @@ func (l *Lease) Age(id replog.ID) time.Duration {
 // Now returns the time on the Redis that holds the leases, in µs.
 func (l *Lease) Now() int64 { return l.clock.RedisMicros(time.Since(l.start)) }
 
-// RoomClock returns the later of this node's time and Redis's, as a [room.Clock] value. A room's timestamps may have come
+// RoomClock returns the later of this node's time and Redis's, as a [meta.Clock] value. A room's timestamps may have come
 // from either clock.
-func (l *Lease) RoomClock() int64 { return max(room.Clock(time.Now()), l.Now()/10) }
+func (l *Lease) RoomClock() int64 { return max(meta.Clock(time.Now()), l.Now()/10) }

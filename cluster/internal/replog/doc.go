@@ -78,7 +78,7 @@
 // The loss shows when a client reports a timestamp later than the room's. The room's next change then takes
 // its timestamp from the log entry's time, in units of 10 µs since 1970, which is higher than the room can
 // ever have counted. The room records with its document that all timestamps in between are void
-// (room.Forgotten). A client that presents a void timestamp agrees with the room up to the rollback point,
+// (meta.Forgotten). A client that presents a void timestamp agrees with the room up to the rollback point,
 // and the two exchange everything after it.
 //
 // A client's timestamp is only compared, never adopted: a made-up number must not exhaust the timestamp

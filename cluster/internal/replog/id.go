@@ -22,7 +22,7 @@ func (a ID) Compare(b ID) int {
 // After reports whether a comes after b.
 func (a ID) After(b ID) bool { return a.Compare(b) > 0 }
 
-// clock returns the entry's time in the units of [room.Clock].
+// clock returns the entry's time in the units of [meta.Clock].
 func (a ID) clock() int64 { return int64(a.MS) * 100 }
 
 // Next is the first id after a.

@@ -23,7 +23,7 @@ const (
 	// ItemSessions asks, under QueryID, for a list of the room's sessions.
 	ItemSessions
 	// ItemDisconnect closes Session with Close. If that has no code, the session has already left, and the reason is its
-	// [room.Cause]. QueryID asks for a reply.
+	// [engine.Cause]. QueryID asks for a reply.
 	ItemDisconnect
 	// itemLarge is how an ItemMessage is encoded if its text is beside the log.
 	itemLarge

@@ -86,10 +86,10 @@ func (r *RoomReplica) answerAboutSession(rep *Replica, id ID, b *Batch, it *Item
 // disconnect applies an [ItemDisconnect] for a session that is in the room.
 func (r *RoomReplica) disconnect(rep *Replica, id ID, it *Item) []Output {
 	if it.Close.Code != 0 {
-		return r.expel(rep, id, it.Session, it.Close, room.CauseKicked)
+		return r.expel(rep, id, it.Session, it.Close, engine.CauseKicked)
 	}
 	r.untrack(it.Session) // its socket has closed
-	return r.applyEvent(rep, id, engine.Event{Kind: engine.Leave, Session: it.Session, Cause: room.Cause(it.Close.Reason)})
+	return r.applyEvent(rep, id, engine.Event{Kind: engine.Leave, Session: it.Session, Cause: engine.Cause(it.Close.Reason)})
 }
 
 // receive applies an [ItemMessage] from a session that is in the room, as the event e.
@@ -101,7 +101,7 @@ func (r *RoomReplica) receive(rep *Replica, id ID, edge string, it *Item, e *eng
 	defer rep.parser.Done()
 	m, err := rep.parser.Parse(text)
 	if violation, ok := errors.AsType[*wire.Violation](err); ok {
-		return r.expel(rep, id, it.Session, violation.Close(), room.CauseRefused)
+		return r.expel(rep, id, it.Session, violation.Close(), engine.CauseRefused)
 	}
 	e.Kind = engine.Received
 	e.Message = m
@@ -129,7 +129,7 @@ func (r *RoomReplica) join(rep *Replica, id ID, edge string, e engine.Event) []O
 }
 
 // expel closes a session and removes it from the room.
-func (r *RoomReplica) expel(rep *Replica, id ID, session string, why wire.Close, cause room.Cause) []Output {
+func (r *RoomReplica) expel(rep *Replica, id ID, session string, why wire.Close, cause engine.Cause) []Output {
 	out := []Output{r.close(id, r.EdgeOf[session], session, &why)}
 	r.untrack(session)
 	return append(out, r.applyEvent(rep, id, engine.Event{Kind: engine.Leave, Session: session, Cause: cause})...)
@@ -146,7 +146,7 @@ func (r *RoomReplica) edgeGone(rep *Replica, id ID, edge string) []Output {
 	slices.Sort(gone)
 	var out []Output
 	for _, session := range gone {
-		out = append(out, r.expel(rep, id, session, wire.CloseRestart, room.CauseNodeDied)...)
+		out = append(out, r.expel(rep, id, session, wire.CloseRestart, engine.CauseNodeDied)...)
 	}
 	return out
 }

@@ -41,7 +41,7 @@ func ThawNew(before PartitionCheckpoint) FirstCheckpoint {
 }
 
 // ThawArchived returns the checkpoint of a room from the archive. before is the partition before the first item that waits
-// for the room, and now is a [room.Clock] value.
+// for the room, and now is a [meta.Clock] value.
 func ThawArchived(archived Archived, before PartitionCheckpoint, now int64) FirstCheckpoint {
 	c := FirstCheckpoint{Snapshot: archived.Snapshot, Applied: before.Position}
 	if archived.SameLog && archived.Position.After(c.Applied) { // Redis has rolled back
@@ -61,7 +61,7 @@ func ThawArchived(archived Archived, before PartitionCheckpoint, now int64) Firs
 }
 
 // Replacement returns the document that takes the place of a corrupt checkpoint. base is the archive's copy of the room, or
-// an empty document, and now is a [room.Clock] value. Clients may have seen any timestamp since that of base, so the room
+// an empty document, and now is a [meta.Clock] value. Clients may have seen any timestamp since that of base, so the room
 // issues none of them again, and asks those clients to resend what they have.
 func Replacement(base *room.Snapshot, now int64) *room.Snapshot {
 	s := resync.Distrusted(base.Resume(now), now)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 // Rule is an invariant that must hold under any fault.
@@ -306,8 +306,8 @@ func (c *roomCheck) leaps(from, to int64) bool {
 	return to >= minClockTimestamp && to-from-1 > int64(len(c.sent))
 }
 
-// minClockTimestamp is a room.Clock from long before any run, yet higher than a room reaches by counting.
-var minClockTimestamp = room.Clock(time.Unix(1e9, 0))
+// minClockTimestamp is a meta.Clock from long before any run, yet higher than a room reaches by counting.
+var minClockTimestamp = meta.Clock(time.Unix(1e9, 0))
 
 // timestamps returns the observed timestamps up to last, in order.
 func (c *roomCheck) timestamps(last int64) []int64 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
@@ -126,7 +127,7 @@ func testCreateWithoutTimestamps(x *fixture) {
 // A session that was waiting in an empty room gets the document that the room is created with.
 func testCreateIsBroadcast(x *fixture) {
 	c := &client{changed: make(chan struct{})}
-	id := room.NewHiddenSessionID()
+	id := driver.NewHiddenSessionID()
 	session, err := x.host().Connect(x.ctx, x.room, room.ConnectOptions{ID: id, Socket: c, Client: id, Grant: room.Grant{Permission: room.ReadOnly}})
 	x.must(err)
 	defer session.Leave()

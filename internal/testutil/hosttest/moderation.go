@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
@@ -22,7 +23,7 @@ type tab struct {
 func (x *fixture) tryTab(g room.Grant) (tab, error) {
 	c := &client{changed: make(chan struct{})}
 	s, err := x.host().Connect(x.ctx, x.room, room.ConnectOptions{
-		Socket: c, Client: room.NewSessionID(), Grant: g,
+		Socket: c, Client: driver.NewSessionID(), Grant: g,
 		OnTokenRefresh: func(r room.TokenRefresh) (room.Grant, error) {
 			return room.Grant{Subject: r.Token, Permission: g.Permission, Role: "refreshed"}, nil
 		},

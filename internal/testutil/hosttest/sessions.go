@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
@@ -21,7 +23,7 @@ func testBan(x *fixture) {
 	x.wantRefused(err, room.ErrBanned, wire.Close{Code: wire.CodePolicy, Reason: "spam"})
 	bans, err := x.host().Bans(x.ctx, x.room)
 	x.must(err)
-	if len(bans) != 1 || bans[0].Client != "bad" || bans[0].Reason != "spam" || time.Until(room.FromClock(bans[0].Until)) < 59*time.Minute {
+	if len(bans) != 1 || bans[0].Client != "bad" || bans[0].Reason != "spam" || time.Until(meta.FromClock(bans[0].Until)) < 59*time.Minute {
 		x.Errorf("%+v", bans)
 	}
 	x.must(x.host().Ban(x.ctx, x.room, "bad", 0, ""))
@@ -53,7 +55,7 @@ func testSessions(x *fixture) {
 		x.Errorf("they are on different nodes: %+v", list)
 	}
 	for _, s := range list {
-		if began := room.SessionBegan(s.ID); time.Since(began) > time.Minute {
+		if began := driver.SessionBegan(s.ID); time.Since(began) > time.Minute {
 			x.Errorf("%s began %v", s.ID, began)
 		}
 	}
@@ -77,7 +79,7 @@ func testHidden(x *fixture) {
 	c.awaitFrame(x, `"clientCount","count":1`)
 	hidden := &client{changed: make(chan struct{})}
 	s, err := x.host().Connect(x.ctx, x.room, room.ConnectOptions{
-		ID: room.NewHiddenSessionID(), Socket: hidden, Client: "robot", Grant: room.Grant{Permission: room.ReadWrite},
+		ID: driver.NewHiddenSessionID(), Socket: hidden, Client: "robot", Grant: room.Grant{Permission: room.ReadWrite},
 	})
 	x.must(err)
 	s.Receive([]byte(`{"type":"patch","messageId":"m","ephemeralPatches":[{"r/Cursor":{"_exists":true,"x":1}}]}`))
@@ -131,7 +133,7 @@ func testObserver(x *fixture) {
 	}
 	_, ada := join("", "ada", `{"sub":"1"}`, room.ReadWrite)
 	defer ada.Leave()
-	observer, s := join(room.NewHiddenSessionID(), "onlooker", "null", room.ReadOnly)
+	observer, s := join(driver.NewHiddenSessionID(), "onlooker", "null", room.ReadOnly)
 	defer s.Leave()
 	observer.awaitFrame(x, `{"type":"sessions","joined":[{"clientId":"ada","metadata":{"sub":"1"}}`)
 	const passers = 5

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
 )
@@ -29,7 +30,7 @@ func Run(t *testing.T, open func(t *testing.T) Queue) {
 
 // event returns the nth event of a room.
 func event(id string, n int) webhook.Event {
-	at := room.Clock(time.Now())
+	at := meta.Clock(time.Now())
 	return webhook.Event{Room: id, Notice: room.Notice{Kind: room.DocumentChanged, Sequence: at + int64(n), At: at, From: int64(n), To: int64(n + 1)}}
 }
 

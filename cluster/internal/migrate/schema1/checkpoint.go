@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/internal/engine"
+	enginedoc "github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
@@ -88,7 +89,7 @@ func (r Reader) load(ctx context.Context, partition int, id string, large func()
 	if count > 0 && len(pages) == 0 && large != nil {
 		large()
 	}
-	var parser room.PageParser
+	var parser enginedoc.PageParser
 	for n := range int(count) {
 		field := fmt.Sprintf("%d@%s", n, meta["p"+strconv.Itoa(n)])
 		text, have := pages[field]

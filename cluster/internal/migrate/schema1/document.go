@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	enginedoc "github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
@@ -188,7 +189,7 @@ func parts(text []byte) (all [][]byte) {
 
 // snapshot converts the document, one component at a time.
 func (d *document) snapshot(timestamp int64) (*room.Snapshot, error) {
-	var parser room.PageParser
+	var parser enginedoc.PageParser
 	var page []byte
 	for _, key := range d.components.keys {
 		var state, timestamps []byte

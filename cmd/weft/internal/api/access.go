@@ -19,7 +19,7 @@ func (c *Client) Bans(ctx context.Context, id string) (bans []room.Ban, err erro
 		Until            time.Time
 	}](ctx, c, Path("rooms", id, "bans"))
 	for _, b := range items {
-		bans = append(bans, room.Ban{Client: b.ClientID, Until: room.Clock(b.Until), Reason: b.Reason})
+		bans = append(bans, room.Ban{Client: b.ClientID, Until: meta.Clock(b.Until), Reason: b.Reason})
 	}
 	return bans, err
 }
@@ -47,7 +47,7 @@ func (c *Client) Measures(ctx context.Context, id string) ([]room.Measure, error
 	for _, s := range subjects {
 		for _, m := range []*measure{s.Ban, s.Grant} {
 			if m != nil {
-				list = append(list, room.Measure{Subject: s.Subject, Ban: m == s.Ban, Reason: m.Reason, Permission: m.Permissions, Role: m.Role, Until: room.Clock(m.Until)})
+				list = append(list, room.Measure{Subject: s.Subject, Ban: m == s.Ban, Reason: m.Reason, Permission: m.Permissions, Role: m.Role, Until: meta.Clock(m.Until)})
 			}
 		}
 	}

@@ -38,7 +38,7 @@ func (c *Client) ExportIDsInRedis(ctx context.Context, o room.ListOptions) (ids 
 	return p.Items, p.Next != nil, err
 }
 
-// Unlisted implements [room.Unlister].
+// Unlisted implements [driver.Unlister].
 func (c *Client) Unlisted(ctx context.Context) ([]string, error) {
 	p, err := c.firstPage(ctx)
 	return p.Unlisted, err

@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
 	"github.com/weftsync/weft/internal/assembly/revoke"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/roomhttp"
@@ -84,11 +85,11 @@ func servesFilledSite(t *testing.T, dir string) {
 	}
 	gone, err := rooms.Export(ctx, "gone")
 	must(t, err)
-	if got := text(t, gone); hoursTo(room.FromClock(gone.ClosedUntil())) != 3 || !strings.Contains(got, `"n/Note":{"_exists":false}`) || strings.Contains(got, "secret") {
+	if got := text(t, gone); hoursTo(meta.FromClock(gone.ClosedUntil())) != 3 || !strings.Contains(got, `"n/Note":{"_exists":false}`) || strings.Contains(got, "secret") {
 		t.Errorf("the deleted room: %s", got)
 	}
 	for _, id := range []string{"team/kept", "gone", "unborn"} {
-		if b, err := rooms.Bans(ctx, id); err != nil || len(b) != 1 || b[0].Client != "troll" || b[0].Reason != "spam" || hoursTo(room.FromClock(b[0].Until)) != 1 {
+		if b, err := rooms.Bans(ctx, id); err != nil || len(b) != 1 || b[0].Client != "troll" || b[0].Reason != "spam" || hoursTo(meta.FromClock(b[0].Until)) != 1 {
 			t.Errorf("bans of %s: %+v, %v", id, b, err)
 		}
 	}

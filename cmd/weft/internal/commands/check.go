@@ -14,10 +14,10 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/roomhttp"
 )
 
 func (p program) check() cli.Command {
@@ -104,7 +104,7 @@ func (c *checkRun) run(ctx context.Context, ids []string, prefix string) error {
 			}
 			undo := ""
 			if done.Repairs.Repairs != nil && !c.server.asJSON {
-				undo = howToUndo(ctx, c.server, id, "repair", roomhttp.Restored{Timestamp: done.Timestamp})
+				undo = howToUndo(ctx, c.server, id, "repair", apiv1.Restored{Timestamp: done.Timestamp})
 				if strings.HasPrefix(undo, "To undo") {
 					undo += "That needs mode: report in the rules, or what it brings back is repaired again.\n"
 				}
@@ -210,7 +210,7 @@ func repairLines(id string, l rules.List, dryRun bool) string {
 }
 
 // listOf returns the repairs in a response.
-func listOf(r roomhttp.Repairs) (l rules.List) {
+func listOf(r apiv1.Repairs) (l rules.List) {
 	if r.Repaired != nil {
 		for _, v := range *r.Repaired {
 			l.Items = append(l.Items, rules.Violation{Key: v.Key, Field: v.Field, Rule: v.Rule, Problem: v.Problem})

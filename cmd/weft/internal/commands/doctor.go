@@ -21,11 +21,11 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/doctor"
 	"github.com/weftsync/weft/cmd/weft/internal/server"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/assembly"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/roomhttp"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/location"
 )
@@ -221,7 +221,7 @@ func (o *doctorOptions) anyActive(ctx context.Context) (ready bool, notes []stri
 			notes = append(notes, fmt.Sprintf("node %s is %s: run weft uncordon to return it to service", printable(n.Name), n.State))
 		}
 	}
-	var a roomhttp.Archive
+	var a apiv1.Archive
 	if _, err := o.server.JSON(ctx, client.Request{Method: http.MethodGet, Path: "/archive"}, &a); err == nil { // it fails without an archive
 		status := room.ArchiveStatus{Lag: time.Duration(a.LagSeconds * float64(time.Second)), Pending: a.Pending}
 		if a.WentBack != nil {

@@ -19,9 +19,9 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/room/roomhttp"
 	"github.com/weftsync/weft/store"
 )
 
@@ -32,7 +32,7 @@ func (p program) filesList() cli.Command {
 		if err != nil {
 			return err
 		}
-		return printList(p, &r, files, []string{"ID", "BYTES", "TYPE", "STORED"}, rowOf(func(f roomhttp.File) []cell {
+		return printList(p, &r, files, []string{"ID", "BYTES", "TYPE", "STORED"}, rowOf(func(f apiv1.File) []cell {
 			return []cell{{text: printable(f.ID)}, size(int(f.Size)), {text: printable(cmp.Or(f.Type, "damaged"))}, {text: ago(&f.Created)}}
 		}))
 	})
@@ -149,7 +149,7 @@ type pruneRun struct {
 
 type prunedRoom struct {
 	Room string `json:"room"`
-	roomhttp.PrunedFiles
+	apiv1.PrunedFiles
 	Error string `json:"error,omitempty"`
 }
 

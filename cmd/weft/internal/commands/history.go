@@ -15,9 +15,9 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/near"
 	"github.com/weftsync/weft/internal/usertext"
-	"github.com/weftsync/weft/room/roomhttp"
 )
 
 func (p program) history() cli.Command {
@@ -52,7 +52,7 @@ func (p program) history() cli.Command {
 			return err
 		}
 		head := []string{"WHEN", "FROM", "TO", "KIND", "SUBJECT", "CLIENT", "SHAPES", "CREATED", "CHANGED", "DELETED"}
-		return printList(p, &r, all.page, head, rowOf(func(i roomhttp.HistoryItem) []cell {
+		return printList(p, &r, all.page, head, rowOf(func(i apiv1.HistoryItem) []cell {
 			subject := "-"
 			if i.Subject != nil {
 				subject = printable(*i.Subject)
@@ -74,11 +74,11 @@ type historyPage struct {
 	Oldest json.RawMessage `json:"oldest"`
 	Latest json.RawMessage `json:"latest"`
 
-	Unmatched []roomhttp.Unmatched `json:"unmatched,omitempty"`
+	Unmatched []apiv1.Unmatched `json:"unmatched,omitempty"`
 }
 
 // shapes shows how many entities were created, changed and deleted.
-func shapes(n roomhttp.Entities) cell {
+func shapes(n apiv1.Entities) cell {
 	shown := cell{text: fmt.Sprintf("+%d ~%d -%d", n.Created, n.Changed, n.Deleted)}
 	if n.Deleted > n.Created {
 		shown.color = red
@@ -94,7 +94,7 @@ func (m *moment) widenToItem(ctx context.Context, r *remote, id string, query ur
 	}
 	query.Set("to", moment{typed: m.typed, time: m.time, precision: m.precision}.String())
 	all, err := listHistory(ctx, r, id, query, 1)
-	var item roomhttp.HistoryItem
+	var item apiv1.HistoryItem
 	if err == nil && len(all.Items) > 0 && json.Unmarshal(all.Items[0], &item) == nil && !item.EndedAt.Before(*m.time) { // the command reports an error itself
 		m.time, m.timestamp = nil, item.From
 	}
@@ -140,7 +140,7 @@ func (p program) versions() cli.Command {
 			p.printParsedMoments(r.asJSON, of.at)
 			body := of.members()
 			body["name"] = save
-			var v roomhttp.Version
+			var v apiv1.Version
 			return p.requestHistory(ctx, &r, post(path, body), &v, func() error {
 				_, err := fmt.Fprintf(p.Stdout, "version %q of room %s is saved, at timestamp %d of %s; its id is %s\n", v.Name, id, v.Timestamp, shownTime(v.Time), v.ID)
 				return err
@@ -155,7 +155,7 @@ func (p program) versions() cli.Command {
 				return err
 			})
 		}
-		var list roomhttp.Versions
+		var list apiv1.Versions
 		return p.requestHistory(ctx, &r, get(path), &list, func() error {
 			var rows [][]cell
 			for _, v := range list.Versions {
@@ -168,7 +168,7 @@ func (p program) versions() cli.Command {
 
 // versionID returns the id of the one version with a name. Anything else is left for the server to find.
 func versionID(ctx context.Context, r *remote, path, idOrName string) (string, error) {
-	var list roomhttp.Versions
+	var list apiv1.Versions
 	_, _ = r.History(ctx, get(path), &list) // a key that may not read can still delete by id
 	var ids []string
 	search := near.Search{Typed: idOrName}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/room/roomhttp"
 )
@@ -38,7 +39,7 @@ func TestHistoryCommands(t *testing.T) {
 	holds := func(want string) {
 		t.Helper()
 		_, text, _ := clitest.Get(t, s.Admin, "/v1/rooms/r/document")
-		var d roomhttp.Snapshot
+		var d apiv1.Snapshot
 		if err := json.Unmarshal([]byte(text), &d); err != nil {
 			t.Fatal(err)
 		}
@@ -90,7 +91,7 @@ func TestHistoryCommands(t *testing.T) {
 	contains(t, asks(t, url, 0, "history", "r", "--client", "ada"), "did you mean --subject ada?")
 	contains(t, asks(t, url, 0, "restore", "r", "--at", "now"), "no component had to change")
 
-	var list roomhttp.Versions
+	var list apiv1.Versions
 	if err := json.Unmarshal([]byte(asks(t, url, 0, "versions", "r", "--json")), &list); err != nil || len(list.Versions) != 1 {
 		t.Fatal(list, err)
 	}

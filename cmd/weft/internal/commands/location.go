@@ -19,6 +19,7 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/assembly"
 	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/engine/policy"
@@ -27,7 +28,6 @@ import (
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/roomhttp"
 	"github.com/weftsync/weft/room/rulesfile"
 	"github.com/weftsync/weft/store"
 	"github.com/weftsync/weft/store/archive"
@@ -237,7 +237,7 @@ func (p *place) sourceAt(ctx context.Context, e pastState, out io.Writer) (from 
 	say := func(id string, s *room.Snapshot) {
 		printMu.Lock()
 		defer printMu.Unlock()
-		fmt.Fprintf(out, "room %s: %s\n", printable(id), stateTaken(roomhttp.Point(history.PointOf(s))))
+		fmt.Fprintf(out, "room %s: %s\n", printable(id), stateTaken(apiv1.Point(history.PointOf(s))))
 	}
 	switch {
 	case p.isServer():

@@ -15,11 +15,11 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
-	"github.com/weftsync/weft/room/roomhttp"
 	"github.com/weftsync/weft/store"
 )
 
@@ -206,7 +206,7 @@ func (p program) restore() cli.Command {
 			}{done, client.RepairsOf(*repairs)})
 		case dryRun:
 			_, err = fmt.Fprintf(p.Stdout, "nothing was changed; room %s would be %s; %s\n", printable(args[0]), result,
-				counts(roomhttp.Restored{Created: done.Created, Changed: done.Changed, Deleted: done.Deleted, Entities: roomhttp.Entities(done.Entities)}))
+				counts(apiv1.Restored{Created: done.Created, Changed: done.Changed, Deleted: done.Deleted, Entities: apiv1.Entities(done.Entities)}))
 		default:
 			_, err = fmt.Fprintf(p.Stdout, "room %s is %s, at timestamp %d\n", printable(args[0]), result, done.Timestamp)
 		}

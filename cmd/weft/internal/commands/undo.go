@@ -13,8 +13,8 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/room/roomhttp"
 )
 
 // restoreEarlier puts a room back to a state in its history.
@@ -22,7 +22,7 @@ func (p program) restoreEarlier(ctx context.Context, r *remote, id string, to pa
 	p.printParsedMoments(r.asJSON, to.at)
 	body := to.members()
 	body["keys"], body["onlyDeleted"], body["dryRun"] = keys, onlyDeleted, dryRun
-	var done roomhttp.Reverted
+	var done apiv1.Reverted
 	return p.requestHistory(ctx, r, post(client.Path("rooms", id, "restore"), body), &done, func() error {
 		if done.At != nil {
 			fmt.Fprintln(p.Stdout, stateTaken(*done.At))
@@ -36,7 +36,7 @@ func (p program) restoreEarlier(ctx context.Context, r *remote, id string, to pa
 }
 
 // stateTaken names the state that a moment resolved to. In thinned history it may be days older.
-func stateTaken(at roomhttp.Point) string {
+func stateTaken(at apiv1.Point) string {
 	if at.Timestamp == 0 {
 		return "the state that is taken is the empty room, before its first change"
 	}
@@ -75,8 +75,8 @@ func (p program) revert() cli.Command {
 		body, who := revertOf(subjects, clients)
 		since.widenToItem(ctx, &r, args[0], queryOf("subject", body.Subject, "clientId", body.ClientID))
 		p.printParsedMoments(r.asJSON, since, until)
-		body.From, body.To, body.DryRun = roomhttp.Moment(since.String()), roomhttp.Moment(until.String()), dryRun
-		var done roomhttp.Reverted
+		body.From, body.To, body.DryRun = apiv1.Moment(since.String()), apiv1.Moment(until.String()), dryRun
+		var done apiv1.Reverted
 		return p.requestHistory(ctx, &r, post(client.Path("rooms", args[0], "revert"), body), &done, func() error {
 			changes := "the changes by " + who + " in room " + printable(args[0])
 			return p.printUndone(ctx, &r, args[0], done, dryRun, changes+" would be reverted", changes+" are reverted")
@@ -86,32 +86,32 @@ func (p program) revert() cli.Command {
 
 // revertOf returns a request that names the authors, and a phrase for them. A single author is named in the way that
 // servers of every version know.
-func revertOf(subjects, clients []string) (body roomhttp.Revert, who string) {
+func revertOf(subjects, clients []string) (body apiv1.Revert, who string) {
 	if len(subjects) == 1 {
 		if who = "subject " + printable(subjects[0]); len(clients) == 1 {
 			who = "client " + printable(clients[0]) + " of " + who
 		}
-		return roomhttp.Revert{Subject: subjects[0], ClientID: strings.Join(clients, "")}, who
+		return apiv1.Revert{Subject: subjects[0], ClientID: strings.Join(clients, "")}, who
 	}
 	if len(clients) == 1 {
-		return roomhttp.Revert{ClientID: clients[0]}, "client " + printable(clients[0])
+		return apiv1.Revert{ClientID: clients[0]}, "client " + printable(clients[0])
 	}
-	var authors []roomhttp.RevertAuthor
+	var authors []apiv1.RevertAuthor
 	var names []string
 	for _, subject := range subjects {
-		authors, names = append(authors, roomhttp.RevertAuthor{Subject: subject}), append(names, "subject "+printable(subject))
+		authors, names = append(authors, apiv1.RevertAuthor{Subject: subject}), append(names, "subject "+printable(subject))
 	}
 	for _, id := range clients {
-		authors, names = append(authors, roomhttp.RevertAuthor{ClientID: id}), append(names, "client "+printable(id))
+		authors, names = append(authors, apiv1.RevertAuthor{ClientID: id}), append(names, "client "+printable(id))
 	}
-	return roomhttp.Revert{Authors: &authors}, strings.Join(names, ", ")
+	return apiv1.Revert{Authors: &authors}, strings.Join(names, ", ")
 }
 
 // maxSkippedShown is how many skipped keys are printed without --json.
 const maxSkippedShown = 20
 
 // printUndone reports a restore or a revert, and how to undo that.
-func (p program) printUndone(ctx context.Context, r *remote, id string, done roomhttp.Reverted, dryRun bool, wouldBe, is string) error {
+func (p program) printUndone(ctx context.Context, r *remote, id string, done apiv1.Reverted, dryRun bool, wouldBe, is string) error {
 	var out strings.Builder
 	if where := "in that span"; done.Unmatched != nil {
 		if done.At != nil {
@@ -146,7 +146,7 @@ func (p program) printUndone(ctx context.Context, r *remote, id string, done roo
 }
 
 // howToUndo returns a line with the command that undoes a restore, a revert or a repair by author, if one is known to work.
-func howToUndo(ctx context.Context, r *remote, id, author string, done roomhttp.Restored) string {
+func howToUndo(ctx context.Context, r *remote, id, author string, done apiv1.Restored) string {
 	command := func(name, flags string) string {
 		flags += r.sameServer()
 		if strings.HasPrefix(id, "-") {
@@ -158,8 +158,8 @@ func howToUndo(ctx context.Context, r *remote, id, author string, done roomhttp.
 		return command("delete", "")
 	}
 	// A revert, unlike a restore, keeps what people do in the meantime.
-	at := roomhttp.Moment(strconv.FormatInt(done.Timestamp, 10))
-	_, err := r.History(ctx, post(client.Path("rooms", id, "revert"), roomhttp.Revert{From: at, To: at, ClientID: author, DryRun: true}), nil)
+	at := apiv1.Moment(strconv.FormatInt(done.Timestamp, 10))
+	_, err := r.History(ctx, post(client.Path("rooms", id, "revert"), apiv1.Revert{From: at, To: at, ClientID: author, DryRun: true}), nil)
 	if refused, is := errors.AsType[*client.Problem](err); is && refused.Status == http.StatusGone {
 		return "This cannot be undone, except to a named version: the server keeps no earlier moments (--history-retention).\n"
 	} else if is && refused.Status == http.StatusNotImplemented {
@@ -171,9 +171,9 @@ func howToUndo(ctx context.Context, r *remote, id, author string, done roomhttp.
 }
 
 // counts describes what a restore or a revert has changed.
-func counts(done roomhttp.Restored) string {
+func counts(done apiv1.Restored) string {
 	text := fmt.Sprintf("components: %d created, %d changed, %d deleted", done.Created, done.Changed, done.Deleted)
-	if n := done.Entities; n != (roomhttp.Entities{}) {
+	if n := done.Entities; n != (apiv1.Entities{}) {
 		text = fmt.Sprintf("shapes: %d created, %d changed, %d deleted; %s", n.Created, n.Changed, n.Deleted, text)
 	}
 	return text
@@ -181,7 +181,7 @@ func counts(done roomhttp.Restored) string {
 
 // unmatchedLines says which flags match nothing, and what they may have meant. where is the place that
 // was searched.
-func unmatchedLines(all []roomhttp.Unmatched, where string) (lines string) {
+func unmatchedLines(all []apiv1.Unmatched, where string) (lines string) {
 	flag := func(kind, name string) string {
 		if shown := printable(name); shown != name {
 			name = shown

@@ -5,7 +5,7 @@ import (
 
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/room/roomhttp"
+	"github.com/weftsync/weft/internal/apiv1"
 )
 
 func (p program) usage() cli.Command {
@@ -20,7 +20,7 @@ func (p program) usage() cli.Command {
 		}
 		request := get("/usage")
 		request.Query = queryOf("prefix", prefix)
-		var u roomhttp.Usage
+		var u apiv1.Usage
 		stop := newProgress(p.Stderr).wait("counting")
 		text, err := r.JSON(ctx, request, &u)
 		if stop(); err != nil {

@@ -44,7 +44,7 @@ func missingMeasures(wanted, held []room.Measure, from time.Time) []room.Measure
 	bySlot := meta.BySlot(held)
 	return slices.DeleteFunc(slices.Clone(wanted), func(m room.Measure) bool {
 		has := bySlot[meta.SlotOf(m)]
-		return m.Until <= room.Clock(from) || has != nil && (m.Until-has.Until <= meta.Ticks(expiryTolerance) || !m.Ban && has.Until > room.Clock(time.Now()))
+		return m.Until <= meta.Clock(from) || has != nil && (m.Until-has.Until <= meta.Ticks(expiryTolerance) || !m.Ban && has.Until > meta.Clock(time.Now()))
 	})
 }
 
@@ -63,7 +63,7 @@ func importMeasures(ctx context.Context, to Rooms, id string, s *room.Snapshot, 
 	lacks, err := measuresToImport(ctx, to, id, s, time.Now())
 	var refused error // a grant with an unknown role must not block the other measures
 	for _, m := range lacks {
-		if left := time.Until(room.FromClock(m.Until)); err == nil && !dryRun && left > 0 {
+		if left := time.Until(meta.FromClock(m.Until)); err == nil && !dryRun && left > 0 {
 			if err = to.Moderate(ctx, id, m, left); errors.Is(err, room.ErrBadMeasure) {
 				refused, err = fmt.Errorf("a ban or grant of %q is left out: %w", m.Client+m.Subject, err), nil
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/room"
 )
@@ -156,7 +157,7 @@ func (a *roomImport) deletion(ctx context.Context) (Result, error) {
 	if err != nil || a.DryRun {
 		return Deleted, err
 	}
-	return Deleted, a.to.Delete(ctx, a.id, max(0, time.Until(room.FromClock(a.file.ClosedUntil()))))
+	return Deleted, a.to.Delete(ctx, a.id, max(0, time.Until(meta.FromClock(a.file.ClosedUntil()))))
 }
 
 // halfDeleted reports whether the run that is being resumed created the room, and stopped before it

@@ -21,7 +21,7 @@ type Exporter interface {
 
 // Source is where rooms come from.
 type Source struct {
-	// Exporter may also be a [room.Unlister]. Its Export returns both a snapshot and an error if it
+	// Exporter may also be a [driver.Unlister]. Its Export returns both a snapshot and an error if it
 	// can read only part of a room.
 	Exporter
 	Revocations Revocations

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/room"
 )
 
 // Result is the outcome for one room.
@@ -54,7 +54,7 @@ type Job struct {
 
 // unlisted reports what a source holds besides its rooms.
 func (j *Job) unlisted(ctx context.Context, from Source) {
-	source, ok := from.Exporter.(room.Unlister)
+	source, ok := from.Exporter.(driver.Unlister)
 	if !ok {
 		return
 	}

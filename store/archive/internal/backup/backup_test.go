@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
@@ -33,13 +34,13 @@ func dump(s *Site, prefix string) map[string]string {
 // reopen starts a new owner on whatever the archive has, a minute after o's last change.
 func reopen(o *Owner) *Owner {
 	next := o.Site.Owner(o.ID, o.Site.MustLoad(o.ID))
-	next.Now = room.Clock(o.Time().Add(time.Minute))
+	next.Now = meta.Clock(o.Time().Add(time.Minute))
 	return next
 }
 
 // expireAll lets all changes so far expire, and thins them away.
 func expireAll(o *Owner) *Owner {
-	o.Now = room.Clock(o.Time().Add(100 * day))
+	o.Now = meta.Clock(o.Time().Add(100 * day))
 	o.Maintain()
 	Equals(o.Site.T, "history", o.Site.Kinds(o.ID), "")
 	return o

@@ -10,7 +10,7 @@ import (
 )
 
 // ChangeGap is the kind of a placeholder for changes that were lost or never recorded.
-const ChangeGap room.ChangeKind = history.KindGap
+const ChangeGap document.ChangeKind = history.KindGap
 
 // Unreplayable reports whether a change has no patches to apply, as with a gap, an import or an erasure.
 func Unreplayable(c room.Change) bool { return len(c.Patches) == 0 }
@@ -61,7 +61,7 @@ func ParseChanges(text []byte, limit int64) (changes []room.Change, err error) {
 		last.Time += r.Number()
 		last.Before = last.Timestamp + r.Number()
 		last.Timestamp = last.Before + r.Number()
-		last.Kind, last.Client, last.Subject = room.ChangeKind(r.Text()), string(r.Text()), string(r.Text())
+		last.Kind, last.Client, last.Subject = document.ChangeKind(r.Text()), string(r.Text()), string(r.Text())
 		last.Flips, last.Patches = r.Text(), r.Text()
 		document.UnpackUser(&last)
 		if r.Bad || int64(len(changes)) >= limit {

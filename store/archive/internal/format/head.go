@@ -7,7 +7,7 @@
 //
 // Three kinds of numbers occur. A timestamp is the room's logical clock, and can go back after data loss. A sequence
 // number (Seq) counts the room's archived changes from 1, and so always gives their order. A time is a wall-clock time
-// in the unit of [room.Clock].
+// in the unit of [meta.Clock].
 package format
 
 import (
@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/varint"
 	"github.com/weftsync/weft/room"
 )
@@ -156,12 +157,12 @@ func (h *Head) Clone() *Head {
 // Describe updates the fields that describe the room's present state to match s.
 func (h *Head) Describe(s *room.Snapshot, born, position string) {
 	info, exists := engine.StoredInfo(s, nil)
-	h.Saved = max(room.Clock(time.Now()), h.Saved+1) // rollback detection needs Saved to grow, whatever the clock does
+	h.Saved = max(meta.Clock(time.Now()), h.Saved+1) // rollback detection needs Saved to grow, whatever the clock does
 	h.Born, h.Position = born, position
 	h.Timestamp, h.Record, h.Extras = s.Timestamp(), RecordSum(s), s.Extras()
 	h.Exists, h.Keys, h.Bytes, h.Changed = exists, info.Keys, info.Bytes, 0
 	if info.LastChange != nil {
-		h.Changed = room.Clock(*info.LastChange)
+		h.Changed = meta.Clock(*info.LastChange)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room"
@@ -212,7 +213,7 @@ func (l *Lease) confirm(ctx context.Context, missed writeMark) error {
 		if older || missed.Saved > rec.WentBack {
 			rec.Cluster, rec.Holder, rec.ClusterToken = known.Cluster, known.Holder, known.ClusterToken
 			rec.Log = known.Log
-			rec.Term, rec.WentBack = max(rec.Term, known.Term)+1, max(room.Clock(time.Now()), missed.Saved, known.WentBack+1)
+			rec.Term, rec.WentBack = max(rec.Term, known.Term)+1, max(meta.Clock(time.Now()), missed.Saved, known.WentBack+1)
 			if err := l.config.Store.PutLeaseRecord(ctx, rec, tag); err != nil {
 				return err
 			}

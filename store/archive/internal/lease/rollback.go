@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/writebehind"
-	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
 )
@@ -42,7 +42,7 @@ const checkTimeout = 2 * time.Second
 func (l *Lease) checkInterval() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return min(time.Since(room.FromClock(l.latest.Saved))/8, time.Minute)
+	return min(time.Since(meta.FromClock(l.latest.Saved))/8, time.Minute)
 }
 
 // checkRollback confirms the lease, and records a rollback if the store has lost the high-water mark. It then advances
@@ -140,7 +140,7 @@ func (l *Lease) Rollbacks() (r writebehind.Rollbacks) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if r.Count = l.rollbacks; l.record.WentBack != 0 {
-		r.Last = room.FromClock(l.record.WentBack)
+		r.Last = meta.FromClock(l.record.WentBack)
 	}
 	return r
 }

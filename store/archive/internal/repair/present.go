@@ -133,7 +133,7 @@ func (r *roomRepair) pinPatched(ctx context.Context, doc *room.Snapshot, seq int
 // carryOverRecord gives an earlier document the facts from the head that a repair must not undo: the room's bans, its
 // deletion, its erasure, and the range of timestamps that have been issued.
 func (r *roomRepair) carryOverRecord(doc *room.Snapshot) (_ *room.Snapshot, err error) {
-	h, now := r.head, room.Clock(time.Now())
+	h, now := r.head, meta.Clock(time.Now())
 	if doc.Timestamp() < h.Erased {
 		if doc, err = room.ParseSnapshot(fmt.Appendf(nil, `{"timestamp":%d,"state":{},"record":%s}`, h.Erased, format.ErasedRecord(h.Erased))); err != nil {
 			return nil, err

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
@@ -145,7 +146,7 @@ func (r *roomRepair) notedErasure(ctx context.Context) (latest int64, err error)
 // extend adds the entries of l that follow the head's timestamp to the head, with gaps for missing changes.
 func (r *roomRepair) extend(ctx context.Context, h *format.Head, l format.Listing) error {
 	// A stored snapshot has no time, so a snapshot outside every segment gets the time of a neighbouring segment.
-	at := room.Clock(time.Now())
+	at := meta.Clock(time.Now())
 	if runs := h.Runs(); len(runs) > 0 {
 		at = runs[len(runs)-1].End
 	} else if len(l.Segments) > 0 {
