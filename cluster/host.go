@@ -43,7 +43,7 @@ func (n *Node) files() *filestore.Store {
 	if files := filestore.Of(n.config.separateFiles); files != nil {
 		return files
 	}
-	if files := filestore.Of(n.config.Storage); files != nil && files.History != nil {
+	if files := filestore.Of(n.config.Storage); files != nil && files.InArchive() {
 		return files
 	}
 	return nil

@@ -35,11 +35,28 @@ func (r *Room) applyEffect(e *output.Effect) {
 
 // deliver passes one effect on, or holds it back for the write-ahead log. It returns the number of messages sent.
 func (r *Room) deliver(s *subscriber, e *output.Effect) int64 {
-	if last := r.log.Last(); (s.gate != nil || r.log.Safe() < last) && !s.closed && e.Close == nil && !s.gate.mayOvertake(e) {
+	last := r.log.Last()
+	if r.mustWaitForLog(s, e, last) {
 		r.withhold(s, e, last, nil)
 		return 0
 	}
 	return r.pass(s, e)
+}
+
+// mustWaitForLog reports whether an effect has to wait until the write-ahead log has the room's last change.
+func (r *Room) mustWaitForLog(s *subscriber, e *output.Effect, last int64) bool {
+	othersWait := s.gate != nil // messages keep their order
+	logLags := r.log.Safe() < last
+	switch {
+	case !othersWait && !logLags:
+		return false
+	case s.closed: // it gets nothing anyway
+		return false
+	case e.Close != nil: // a close reveals no change
+		return false
+	default:
+		return !s.gate.mayOvertake(e)
+	}
 }
 
 // pass passes one effect to a session's socket, or queues it behind a diff that is being built.

@@ -42,7 +42,7 @@ func (r *Room) touch() {
 // mayBeOutdated reports whether a room is in memory only because it was looked up and did not exist. The application
 // may have written its document to the storage since, so it is loaded again.
 func (r *Room) mayBeOutdated() bool {
-	if !isAppStorage(r.config.Storage) {
+	if kindOf(r.config.Storage) != appStorage {
 		return false
 	}
 	r.mu.Lock()

@@ -13,26 +13,50 @@ import (
 // A room that may have lost changes resumes its timestamps from the clock, so that it issues none twice. A page that has
 // seen a skipped timestamp resends what it has.
 
+// storageKind says what a storage knows about the changes that it has lost.
+type storageKind int
+
+const (
+	// appStorage returns what was last saved, and nothing distinguishes a crash from a clean stop.
+	appStorage storageKind = iota
+	// durableStorage is an archive's writer or a data folder. It marks the stored rooms that may be outdated. But a room that
+	// it lacks may have been lost with its disk, or be younger than a backup.
+	durableStorage
+	// noStorage is the memory store, or none. Its rooms end with the process.
+	noStorage
+)
+
+// kindOf recognizes Weft's own storages: only they have a place for files.
+func kindOf(s Storage) storageKind {
+	_, isArchiveWriter := s.(Archive)
+	files := filestore.Of(s)
+	switch {
+	case s == nil:
+		return noStorage
+	case isArchiveWriter:
+		return durableStorage
+	case files == nil:
+		return appStorage
+	case files.InArchive(): // an archive that is used without its writer marks nothing
+		return appStorage
+	case wal.StorageInfoOf(s).Files: // a data folder
+		return durableStorage
+	default:
+		return noStorage
+	}
+}
+
 // needsResume reports whether a room that has been loaded at a timestamp may have lost changes that its storage does not
 // know of.
 func needsResume(s Storage, timestamp int64) bool {
-	if isAppStorage(s) { // it returns what was last saved, and nothing distinguishes a crash from a clean stop
+	switch kindOf(s) {
+	case appStorage:
 		return true
-	}
-	// An archive and a data folder mark the stored rooms that may be outdated. But a room that they lack may have been lost
-	// with its disk, or be younger than a backup.
-	_, isArchive := s.(Archive)
-	isDataFolder := wal.StorageInfoOf(s).Files
-	return timestamp == 0 && (isArchive || isDataFolder)
-}
-
-// isAppStorage reports whether a storage is none of Weft's own: an archive's writer, a data folder or the memory store.
-func isAppStorage(s Storage) bool {
-	if _, isArchive := s.(Archive); isArchive || s == nil {
+	case durableStorage:
+		return timestamp == 0 // the storage lacks the room
+	default:
 		return false
 	}
-	files := filestore.Of(s)
-	return files == nil || files.History != nil
 }
 
 // resumeLocked skips the timestamps that may have been issued, before the first event that depends on that: a page's

@@ -49,7 +49,7 @@ func (h Host) createForFiles(ctx context.Context, room string) error {
 // dropFiles follows a deletion or an erasure. Files go with a room's history, so in a storage without history they go
 // now. An archive removes them when it sweeps or thins the room.
 func (h Host) dropFiles(ctx context.Context, room string) error {
-	if h.Files == nil || h.Files.History != nil {
+	if h.Files == nil || h.Files.InArchive() {
 		return nil
 	}
 	if has, err := h.Files.Has(ctx, room); err == nil && !has {

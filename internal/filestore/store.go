@@ -65,6 +65,9 @@ func New(o Objects) *Store {
 	return &Store{objects: objects, copies: objects.forCopies()}
 }
 
+// InArchive reports whether the files are in an archive, where they last as long as their room's history.
+func (s *Store) InArchive() bool { return s.History != nil }
+
 // Holder lets Weft's own packages reach the [Store] of a storage, which embeds it, without adding to that type's
 // exported methods.
 type Holder struct{ store *Store }

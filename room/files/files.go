@@ -119,7 +119,7 @@ func New(c Config) (*Service, error) {
 
 // cacheFor returns the cache of a host's files. A data folder and the memory store need none.
 func cacheFor(host driver.Host, memory *budget.Budget) *filestore.Cache {
-	if own := filestore.Of(host.Storage); own == host.Files && own.History == nil {
+	if own := filestore.Of(host.Storage); own == host.Files && !own.InArchive() {
 		return nil
 	}
 	return &filestore.Cache{
