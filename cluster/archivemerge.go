@@ -27,7 +27,7 @@ func (n *Node) reconcileArchive(ctx context.Context, onWait func(error)) error {
 	if c.archive == nil {
 		return nil
 	}
-	if foreign, err := archiver.HasForeignRooms(ctx, n.clients.Control, keys, c.archive, c.spelling()); err != nil || !foreign {
+	if foreign, err := archiver.HasForeignRooms(ctx, n.clients.Control, keys, c.archive, c.Spelling); err != nil || !foreign {
 		return err
 	}
 	if used, err := archiver.Used(ctx, n.clients.Control, keys); err != nil || !used {

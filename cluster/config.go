@@ -173,6 +173,8 @@ type Config struct {
 	Journal *journal.Journal
 	// Logger receives messages for operators. Nil disables logging.
 	Logger *slog.Logger
+	// Spelling is set by weft.Open, so that messages name its fields. Otherwise they name flags.
+	Spelling setting.Spelling
 	// Registerer registers the weft_cluster_… metrics. Nil disables metrics.
 	Registerer prometheus.Registerer
 	// Spans, if set, records the timing of this node's part in each edit.
@@ -245,6 +247,3 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	return c, nil
 }
-
-// spelling is how the program that runs the node names its settings.
-func (c Config) spelling() setting.Spelling { return setting.SpellingOf(c.Logger) }

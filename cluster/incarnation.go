@@ -71,6 +71,7 @@ func startIncarnation(ctx context.Context, c *Config, clients redisx.Clients, s 
 		config: c, stats: s,
 	}
 	i.Log = c.Logger.With("node", i.ID)
+	i.Spelling = c.Spelling
 	i.Ctx, i.cancel = context.WithCancel(context.Background())
 	i.Outages = redishealth.NewOutageLog(i.Log)
 	i.Load = &s.load
@@ -82,7 +83,7 @@ func startIncarnation(ctx context.Context, c *Config, clients redisx.Clients, s 
 	i.archiver = newArchiver(i)
 	i.ownership = newOwnership(i)
 	i.Lease = newLease(i)
-	i.Headroom, i.versions, i.audit = newHeadroom(i), newVersions(i), gossip.NewAudit(i.ID, i.Log)
+	i.Headroom, i.versions, i.audit = newHeadroom(i), newVersions(i), gossip.NewAudit(i.ID, i.Log, i.Spelling)
 	i.restrictTo(requested)
 	defer func() {
 		if err != nil {

@@ -44,7 +44,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 		return nil, err
 	}
 	if c.keyring == nil && !c.GossipInsecure && !c.gossipIsLocal() {
-		c.Logger.Warn(c.spelling().Sprintf("THE GOSSIP HAS NO KEY: anyone who can reach its port can disrupt this cluster; set the same %s on all nodes, or %s if nobody else can reach it%s",
+		c.Logger.Warn(c.Spelling.Sprintf("THE GOSSIP HAS NO KEY: anyone who can reach its port can disrupt this cluster; set the same %s on all nodes, or %s if nobody else can reach it%s",
 			setting.GossipKey, setting.GossipInsecure, setting.GossipFieldsHint), "listen", c.GossipListen)
 	}
 	w := joinRetrier{onWait: c.OnWait, log: c.Logger}
@@ -144,7 +144,7 @@ func (n *Node) prepareRedis(ctx context.Context, progress func(error)) (err erro
 		err = redishealth.Agree(ctx, n.clients.Control, c.Prefix, ring.Parameters(format.Newest))
 	}
 	if err == nil {
-		err = redishealth.Identify(ctx, n.clients.Control, c.Prefix, c.ClusterID, c.spelling())
+		err = redishealth.Identify(ctx, n.clients.Control, c.Prefix, c.ClusterID, c.Spelling)
 	}
 	return redishealth.ExplainAt(ctx, c.Redis, err)
 }
@@ -159,7 +159,7 @@ func (n *Node) checkDurability(ctx context.Context) error {
 	if err != nil || !isNew {
 		return err
 	}
-	return redishealth.RefuseVolatile(ctx, n.clients.Control, c.spelling())
+	return redishealth.RefuseVolatile(ctx, n.clients.Control, c.Spelling)
 }
 
 // localError is a local error, such as a port in use, that retrying will not fix.

@@ -39,7 +39,7 @@ func (i *incarnation) awaitMembership(ctx context.Context, onWait func(error)) e
 		if known {
 			return nil
 		}
-		unknown := &unknownNodesError{slices.Sorted(maps.Keys(leases)), i.config.Prefix, i.config.spelling()}
+		unknown := &unknownNodesError{slices.Sorted(maps.Keys(leases)), i.config.Prefix, i.config.Spelling}
 		if time.Since(began) > i.config.LeaseTTL {
 			onWait(unknown)
 		}

@@ -33,7 +33,7 @@ func (c Config) listenForPeers(listen func(address string) (*peer.DeathWatch, er
 	}
 	watch, err := listen(":0")
 	if err == nil {
-		c.Logger.Warn(c.spelling().Sprintf("the default peer port %s is taken, so this node uses a free one; set %s if a firewall needs a fixed port", defaultPeerPort, setting.PeerListen),
+		c.Logger.Warn(c.Spelling.Sprintf("the default peer port %s is taken, so this node uses a free one; set %s if a firewall needs a fixed port", defaultPeerPort, setting.PeerListen),
 			"listen", ":"+strconv.Itoa(int(watch.Port())))
 	}
 	return watch, err

@@ -21,6 +21,7 @@ import (
 	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/internal/span"
 	"github.com/weftsync/weft/internal/trace"
 	"github.com/weftsync/weft/internal/wire"
@@ -74,6 +75,8 @@ type Config struct {
 	// Logger receives messages for operators; nil disables logging, except that [slog.Default] learns why
 	// rooms cannot be loaded.
 	Logger *slog.Logger
+	// Spelling is set by weft.Open, so that messages name its fields. Otherwise they name flags.
+	Spelling setting.Spelling
 	// Timings receives latency measurements.
 	Timings Timings
 	// Spans, if set, records where edits spend their time.

@@ -140,7 +140,7 @@ func (l *loadMemory) confirm(c *Config, s *Snapshot) error {
 }
 
 func (l *loadMemory) refuse(c *Config) error {
-	l.manager.memory.NoteRefusal(c.Logger, l.room)
+	l.manager.memory.NoteRefusal(c.Logger, c.Spelling, l.room)
 	return ErrNoMemory
 }
 

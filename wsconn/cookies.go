@@ -32,14 +32,14 @@ func (e *admitter) withoutForeignCookies(s *Server, r *http.Request) *http.Reque
 	if s != nil && s.config.AllowedOrigins != nil {
 		return r
 	}
-	warning := &acceptCookieWarning
+	warning, spelling := &acceptCookieWarning, setting.Spelling{}
 	if s != nil {
-		warning = &s.cookieWarning
+		warning, spelling = &s.cookieWarning, s.config.Spelling
 	}
 	if readsCookies(e.authorizer) {
 		warning.Do(func() {
 			const text = "the authorizer gets no cookies from pages of another origin; if it needs them, list your pages' origins in %s"
-			e.log.Warn(setting.SpellingOf(e.log).Sprintf(text, setting.AllowedOrigins), "from", truncate(r.Header.Get("Origin"), maxLogged))
+			e.log.Warn(spelling.Sprintf(text, setting.AllowedOrigins), "from", truncate(r.Header.Get("Origin"), maxLogged))
 		})
 	}
 	r = r.Clone(r.Context())

@@ -45,7 +45,7 @@ func (s *Server) ServeFile(w http.ResponseWriter, r *http.Request, from *files.S
 		w.Header().Set("Access-Control-Max-Age", "7200")
 		w.WriteHeader(http.StatusNoContent)
 	case from == nil:
-		remedy := setting.SpellingOf(s.config.Logger).Of(setting.StartItWithFiles)
+		remedy := s.config.Spelling.Of(setting.StartItWithFiles)
 		x.refuse(filehttp.Refusal{Reason: "files_off", Status: http.StatusNotFound, Text: "this server keeps no files: " + remedy})
 	case r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodPut:
 		w.Header().Set("Allow", fileMethods)

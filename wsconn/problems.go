@@ -52,7 +52,7 @@ type explainer = driver.Refusals
 // server's fault. Refusals for a client's token, origin or limits are routine, unless several clients were refused for
 // one reason and none got in.
 func (s *Server) refusing() (problems, routine []string) {
-	spelling := setting.SpellingOf(s.config.Logger)
+	spelling := s.config.Spelling
 	var reached []string
 	s.mu.Lock()
 	for _, limit := range capacityLimits {

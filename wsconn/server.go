@@ -19,6 +19,7 @@ import (
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/journal"
 	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -109,6 +110,8 @@ type Config struct {
 	OnRefused func(Refusals)
 	// Logger receives messages for the operator; nil means nothing is logged.
 	Logger *slog.Logger
+	// Spelling is set by weft.Open, so that messages name its fields. Otherwise they name flags.
+	Spelling setting.Spelling
 	// Registerer gets the metrics; nil means they are not registered.
 	Registerer prometheus.Registerer
 

@@ -66,7 +66,8 @@ type Webhooks struct {
 
 // share passes the budget, logger, spelling, metrics and journal to the parts.
 func (c *Config) share() {
-	c.Logger = c.Spelling.Attach(c.Logger)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	c.Rooms.Spelling, c.Cluster.Spelling, c.Sockets.Spelling = c.Spelling, c.Spelling, c.Spelling
 	events := journal.New(c.Name())
 	c.Rooms.Budget, c.Rooms.Logger, c.Rooms.Journal = c.Budget, c.Logger, events
 	c.Cluster.Budget, c.Cluster.Logger, c.Cluster.Journal = c.Budget, c.Logger, events

@@ -35,7 +35,6 @@ import (
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/roomhttp"
@@ -83,7 +82,6 @@ func (n *Node) Authorize(a authz.Authorizer) error {
 
 // Open opens the rooms, with their revocations, webhooks and files. ctx applies only to opening them.
 func (n *Node) Open(ctx context.Context) (err error) {
-	ctx = setting.NewContext(ctx, n.Spelling)
 	if n.Cluster.Redis != nil {
 		n.rooms, err = n.joinCluster(ctx)
 	} else {
@@ -135,7 +133,7 @@ func (n *Node) Sender() *webhook.Sender {
 func (n *Node) API() roomhttp.Config {
 	c := roomhttp.Config{
 		Host: n.Host(), Node: n.Name(), Limits: n.Rooms.Limits, Budget: n.Budget, Logger: n.Logger, Registerer: n.Metrics,
-		Revocations: n.Revocations(), Version: n.Version, Files: n.files.Load(), Health: n.findings,
+		Revocations: n.Revocations(), Version: n.Version, Files: n.files.Load(), Health: n.findings, Spelling: n.Spelling,
 	}
 	if hooks := n.hooks.Load(); hooks != nil {
 		c.Webhooks = hooks.desk()

@@ -31,7 +31,7 @@ func (n *Node) openSingle(ctx context.Context) (openStorage, error) {
 	f := &fence{archive: a, timeout: n.ShutdownTimeout, needed: make(chan struct{})}
 	f.ctx, f.raise = context.WithCancelCause(context.Background())
 	onHandoverRequest := func(successor string) { f.raise(fmt.Errorf("%w to the node %q", errHandedOver, successor)) }
-	if f.single, err = n.TakeArchive(ctx, a, archive.SingleConfig{Name: n.Name(), OnAsked: onHandoverRequest, OnFenced: f.raise}); err != nil {
+	if f.single, err = n.TakeArchive(ctx, a, archive.SingleConfig{Name: n.Name(), Spelling: n.Spelling, OnAsked: onHandoverRequest, OnFenced: f.raise}); err != nil {
 		return openStorage{}, err
 	}
 	return openStorage{Storage: f.single, closer: f, fence: f}, nil

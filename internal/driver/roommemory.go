@@ -162,7 +162,7 @@ func (m *RoomMemory) Reserved() int64 {
 }
 
 // NoteRefusal records that a room stays closed for lack of memory, and logs that now and then.
-func (m *RoomMemory) NoteRefusal(log *slog.Logger, room string) {
+func (m *RoomMemory) NoteRefusal(log *slog.Logger, spelling setting.Spelling, room string) {
 	m.mu.Lock()
 	m.refusedAt = time.Now()
 	due := time.Since(m.loggedAt) >= refusalLogEvery
@@ -171,7 +171,7 @@ func (m *RoomMemory) NoteRefusal(log *slog.Logger, room string) {
 	}
 	m.mu.Unlock()
 	if due {
-		log.Warn(setting.SpellingOf(log).Sprintf("no memory left for more rooms, so their clients are refused; add nodes, or give this node more memory and raise %s", setting.MemoryLimit), "room", room)
+		log.Warn(spelling.Sprintf("no memory left for more rooms, so their clients are refused; add nodes, or give this node more memory and raise %s", setting.MemoryLimit), "room", room)
 	}
 }
 

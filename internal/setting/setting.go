@@ -3,10 +3,9 @@
 //
 // A message names a [Term], and the program supplies a [Spelling]:
 //
-//	log.Warn(setting.SpellingOf(log).Sprintf("point %s at another node", setting.Join))
+//	log.Warn(config.Spelling.Sprintf("point %s at another node", setting.Join))
 //
-// The spelling travels with the logger that the program gives to each part, so no public config needs a field for it. A
-// program that supplies none gets the flags.
+// Each part has the spelling in its config. A program that supplies none gets the flags.
 package setting
 
 import (

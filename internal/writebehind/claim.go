@@ -3,6 +3,8 @@ package writebehind
 import (
 	"context"
 	"time"
+
+	"github.com/weftsync/weft/internal/setting"
 )
 
 // Cluster is what an archive needs to know of the cluster whose node writes to it.
@@ -22,6 +24,7 @@ type Cluster interface {
 type Claim struct {
 	Node, ClusterID string
 	Cluster         Cluster
+	Spelling        setting.Spelling // for the error that refuses the claim
 }
 
 // Rollbacks says whether an archive was rolled back.

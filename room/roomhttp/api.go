@@ -26,6 +26,7 @@ import (
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/webhook"
@@ -64,6 +65,8 @@ type Config struct {
 	// Logger logs every request that may have changed something, and server-side failures. If nil,
 	// nothing is logged.
 	Logger *slog.Logger
+	// Spelling is set by weft.Open, so that messages name its fields. Otherwise they name flags.
+	Spelling setting.Spelling
 	// Registerer gets the metrics, weft_api_… and weft_rule_violations_total; nil means none.
 	Registerer prometheus.Registerer
 }

@@ -117,7 +117,7 @@ var settingProblems = []struct {
 }
 
 // spell returns a setting as the program that serves the API names it.
-func (a *api) spell(term setting.Term) string { return setting.SpellingOf(a.config.Logger).Of(term) }
+func (a *api) spell(term setting.Term) string { return a.config.Spelling.Of(term) }
 
 // problemOf returns the response for err, or nil if err should appear only in the log.
 func (a *api) problemOf(err error) (p *Problem) {

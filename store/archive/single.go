@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room"
@@ -33,6 +34,8 @@ type SingleConfig struct {
 	// OnFenced, if set, is called once if another node or a cluster has taken the archive over. The node
 	// should stop, since it can no longer load or save.
 	OnFenced func(error)
+	// Spelling is set by weft.Open, so that messages name its fields. Otherwise they name flags.
+	Spelling setting.Spelling
 }
 
 // Errors of a [Single].
@@ -88,7 +91,7 @@ func (a *Archive) Single(ctx context.Context, c SingleConfig) (*Single, error) {
 	s.withFiles = a.withFiles
 	s.housed = wal.NewHoused(func(string) wal.StorageInfo { return s.holder.walInfo() })
 	config := lease.Config{
-		Claim: writebehind.Claim{Node: c.Name}, Yield: c.Yield, OnHandover: c.OnAsked, OnFenced: c.OnFenced, OnRollback: s.notifyRollback,
+		Claim: writebehind.Claim{Node: c.Name, Spelling: c.Spelling}, Yield: c.Yield, OnHandover: c.OnAsked, OnFenced: c.OnFenced, OnRollback: s.notifyRollback,
 		RewriteMetadata: func(ctx context.Context) error { return s.storeMetadata(ctx, nil) },
 	}
 	var err error

@@ -14,8 +14,9 @@ import (
 
 // Acquire acquires a node's lease on a store, which allows it to write. leads says whether the node does the work
 // that the cluster needs only once. The caller must close the result.
-func Acquire(ctx context.Context, s Store, control redis.Cmdable, k schema.Keys, node, clusterID string, leads func() bool) (Lease, error) {
-	return s.acquire(ctx, writebehind.Claim{Node: node, ClusterID: clusterID, Cluster: shared{control, k, leads}})
+func Acquire(ctx context.Context, s Store, control redis.Cmdable, k schema.Keys, claim writebehind.Claim, leads func() bool) (Lease, error) {
+	claim.Cluster = shared{control, k, leads}
+	return s.acquire(ctx, claim)
 }
 
 // shared is the state of the archive's lease that the nodes of a cluster share through Redis.

@@ -47,7 +47,7 @@ func ID(ctx context.Context, client redis.Cmdable, k schema.Keys) (string, error
 // does not belong in the cluster. The node must call it after it has taken its lease.
 func Admit(ctx context.Context, env *nodeenv.Env, s Store) error {
 	fields, err := env.Control.HMGet(ctx, env.Keys.Archive(), fieldID, fieldCold).Result()
-	archiveURL := setting.SpellingOf(env.Log).Of(setting.ArchiveURL)
+	archiveURL := env.Spelling.Of(setting.ArchiveURL)
 	switch {
 	case err != nil:
 		return err
@@ -196,5 +196,5 @@ func (a *Archiver) checkSafeNow(ctx context.Context) error {
 	if nodes = a.permit.without(nodes, fields); len(nodes) == 0 || fields[fieldCold] == "" && !isUnregistered(fields, a.config.Store.ID()) {
 		return nil
 	}
-	return mixedError(setting.SpellingOf(a.env.Log), nodes, "")
+	return mixedError(a.env.Spelling, nodes, "")
 }

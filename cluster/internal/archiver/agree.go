@@ -15,7 +15,6 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/setting"
 )
 
 // A node without the archive would mistake a cold room for an empty one. So rooms go cold only while all
@@ -118,7 +117,7 @@ func (a *Archiver) renew(ctx context.Context) error {
 		p.agreed = true
 	}
 	if nodes := p.without(a.env.Lease.Others.Living(), fields); cold && len(nodes) > 0 {
-		err := mixedError(setting.SpellingOf(a.env.Log), nodes, "")
+		err := mixedError(a.env.Spelling, nodes, "")
 		p.mixedErr.Store(&err)
 		p.warned.Do(func() { a.env.Log.Error("this node opens no rooms for now", "error", err) })
 	} else {

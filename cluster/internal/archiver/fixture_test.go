@@ -28,6 +28,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/store/archive"
@@ -196,7 +197,7 @@ func (s *testBackends) start(name string, changes ...func(*archiver.Config)) *no
 	env, cancel := s.env(name)
 	n, store, leads := &node{testBackends: s, env: env}, archiver.StoreOf(s.storage, slog.Default()), func() bool { return true }
 	config := archiver.Config{
-		Store: store, Lease: must(archiver.Acquire(s.ctx, store, s.redis, keys, name, "", leads)), Interval: interval, ColdAfter: coldAfter,
+		Store: store, Lease: must(archiver.Acquire(s.ctx, store, s.redis, keys, writebehind.Claim{Node: name}, leads)), Interval: interval, ColdAfter: coldAfter,
 		Checkpoints: s.checkpoints, Counts: new(archiver.Counts), Written: func() int { return format.Newest },
 		RedisIsShort: func(int) bool { return false }, Freed: func() {},
 		Recover: func(_ context.Context, _ string, lost *room.Snapshot) error { n.recovered.Store(lost); return nil },

@@ -15,8 +15,9 @@ import (
 // Audit compares two lists of the other nodes and reports where they differ. Redis says which nodes
 // are alive. The gossip only says how to reach them. It is safe for concurrent use.
 type Audit struct {
-	id  string // of this incarnation
-	log *slog.Logger
+	id       string // of this incarnation
+	log      *slog.Logger
+	spelling setting.Spelling
 
 	mu        sync.Mutex
 	anomalies map[string]anomaly   // by description
@@ -40,8 +41,8 @@ const (
 )
 
 // NewAudit returns an Audit for incarnation id that reports its findings to log.
-func NewAudit(id string, log *slog.Logger) *Audit {
-	return &Audit{id: id, log: log, anomalies: map[string]anomaly{}, known: map[string]time.Time{}}
+func NewAudit(id string, log *slog.Logger, spelling setting.Spelling) *Audit {
+	return &Audit{id: id, log: log, spelling: spelling, anomalies: map[string]anomaly{}, known: map[string]time.Time{}}
 }
 
 // Run checks periodically until ctx is done. living lists the other nodes that hold a lease, and
@@ -84,7 +85,6 @@ func (c *Audit) check(now time.Time, living []string, members []Member) (reports
 		partitioned = partitioned || known && !here
 	}
 	maps.DeleteFunc(c.known, func(_ string, at time.Time) bool { return now.Sub(at) > knownNodeTTL })
-	spelling := setting.SpellingOf(c.log)
 	anomalies := map[string]bool{} // true for a stranger
 	for _, id := range living {
 		state, here := states[id]
@@ -92,9 +92,9 @@ func (c *Audit) check(now time.Time, living []string, members []Member) (reports
 		case !here && partitioned:
 			anomalies[fmt.Sprintf("node %s is live in this Redis but not in this node's gossip, which has lost contact with it or with other nodes: check that the nodes reach each other's gossip port by TCP and UDP", id)] = false
 		case !here:
-			anomalies[spelling.Sprintf("node %s is live in this Redis, under the same prefix, but not in this node's gossip: TWO CLUSTERS MAY SHARE THEIR ROOMS; if so, give one of them another %s, and each a %s; if it belongs to this cluster, check that %s names a node of it, that all have the same gossip keys, and that they reach each other's gossip port by TCP and UDP", id, setting.RedisPrefix, setting.ClusterID, setting.Join)] = true
+			anomalies[c.spelling.Sprintf("node %s is live in this Redis, under the same prefix, but not in this node's gossip: TWO CLUSTERS MAY SHARE THEIR ROOMS; if so, give one of them another %s, and each a %s; if it belongs to this cluster, check that %s names a node of it, that all have the same gossip keys, and that they reach each other's gossip port by TCP and UDP", id, setting.RedisPrefix, setting.ClusterID, setting.Join)] = true
 		case state != Draining && NameOf(id) == NameOf(c.id):
-			anomalies[spelling.Sprintf("another node, %s, has the same name as this one: give each its own %s, or only the one that started last owns rooms", id, setting.NodeName)] = false
+			anomalies[c.spelling.Sprintf("another node, %s, has the same name as this one: give each its own %s, or only the one that started last owns rooms", id, setting.NodeName)] = false
 		}
 	}
 	maps.DeleteFunc(c.anomalies, func(what string, _ anomaly) bool { _, is := anomalies[what]; return !is })

@@ -6,11 +6,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weftsync/weft/internal/setting"
 )
 
 func TestAuditReportsLastingAnomalies(t *testing.T) {
 	start := time.Now()
-	c := NewAudit("a.5", slog.New(slog.DiscardHandler))
+	c := NewAudit("a.5", slog.New(slog.DiscardHandler), setting.Spelling{})
 	in := func(id string, s State) Member {
 		return Member{Name: NameOf(id), Incarnation: id, State: s}
 	}
@@ -45,7 +47,7 @@ func TestSecondClusterVersusNetworkSplit(t *testing.T) {
 		}
 		return list
 	}
-	c := NewAudit("a.5", slog.New(slog.DiscardHandler))
+	c := NewAudit("a.5", slog.New(slog.DiscardHandler), setting.Spelling{})
 	check := func(living []string, members []Member) (reported []string) {
 		for range 7 {
 			reported = append(reported, c.check(now, living, members)...)

@@ -14,15 +14,17 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/internal/span"
 )
 
 // Env is the environment of one incarnation. Its fields are set before any component runs and never change.
 type Env struct {
-	ID    string    // unique to this incarnation
-	Start time.Time // reference for its relative times
-	Log   *slog.Logger
-	Keys  schema.Keys
+	ID       string    // unique to this incarnation
+	Start    time.Time // reference for its relative times
+	Log      *slog.Logger
+	Spelling setting.Spelling
+	Keys     schema.Keys
 	redisx.Clients
 	Outages  *redishealth.OutageLog
 	Lease    *lease.Lease

@@ -50,7 +50,7 @@ func newAdmission(t *tenure, rep *replog.Replica, q *memoryQueue, rooms *residen
 func (a *admission) admit(room string, bytes int) replog.Admission {
 	answer := a.answer(room, bytes)
 	if answer == replog.MemoryFull {
-		a.config.Memory.NoteRefusal(a.env.Log, room)
+		a.config.Memory.NoteRefusal(a.env.Log, a.env.Spelling, room)
 	}
 	return answer
 }

@@ -19,7 +19,7 @@ const testLimit = 100 << 20
 func testAdmission(x *tenure, f *replog.Replica) *admission {
 	x.config.Budget, x.config.MaxDocumentBytes, x.config.Memory = budget.New(testLimit), testLimit, new(driver.RoomMemory)
 	var a *admission
-	l := newMemoryQueue(x.config, x.env.Log, func() []*partitionMemory { return []*partitionMemory{&a.shared} })
+	l := newMemoryQueue(x.config, x.env, func() []*partitionMemory { return []*partitionMemory{&a.shared} })
 	a = newAdmission(x, f, l, newResidentRooms(x, f), new(replog.NewBacklog(replog.ID{}, 100)))
 	x.tasks.Go(func() { l.run(x.ctx) })
 	return a

@@ -3,12 +3,12 @@ package owner
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
@@ -28,7 +28,7 @@ var errLoadCanceled = errors.New("the load is no longer needed")
 // be evicted. It is safe for concurrent use.
 type memoryQueue struct {
 	config     *Config
-	log        *slog.Logger
+	env        *nodeenv.Env
 	partitions func() []*partitionMemory // of all partitions
 	woken      chan struct{}
 	victim     atomic.Pointer[waitingLoad] // the refused room that is being loaded, or nil
@@ -58,8 +58,8 @@ type waitingLoad struct {
 // required reports whether the load must happen even if open rooms have to be closed for it.
 func (w *waitingLoad) required() bool { return w.moderated.Load() || w.partition.urgent.Load() }
 
-func newMemoryQueue(c *Config, log *slog.Logger, demands func() []*partitionMemory) *memoryQueue {
-	return &memoryQueue{config: c, log: log, partitions: demands, woken: make(chan struct{}, 1), work: workClaims{budget: c.Budget, memory: c.Memory}}
+func newMemoryQueue(c *Config, env *nodeenv.Env, demands func() []*partitionMemory) *memoryQueue {
+	return &memoryQueue{config: c, env: env, partitions: demands, woken: make(chan struct{}, 1), work: workClaims{budget: c.Budget, memory: c.Memory}}
 }
 
 func (q *memoryQueue) wake() { flow.Wake(q.woken) }
@@ -213,7 +213,7 @@ func (q *memoryQueue) dispatch() bool {
 		}
 	}
 	if len(refused) > 0 {
-		q.config.Memory.NoteRefusal(q.log, refused[0].room)
+		q.config.Memory.NoteRefusal(q.env.Log, q.env.Spelling, refused[0].room)
 		q.loadOneAsVictim(refused, total)
 	}
 	q.triggerEvictions()

@@ -61,7 +61,7 @@ func New(l *nodeenv.Env, c Config) *Ownership {
 	}
 	o.handOvers = newHandOverSlots(l.Load, o.Partitions)
 	o.readers = newReaders(l, c.Inbox, o.requestVerify)
-	o.memoryQueue = newMemoryQueue(&o.config, l.Log, func() (list []*partitionMemory) {
+	o.memoryQueue = newMemoryQueue(&o.config, l, func() (list []*partitionMemory) {
 		for _, p := range o.list() {
 			list = append(list, &p.memory.shared)
 		}

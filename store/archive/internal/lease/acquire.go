@@ -48,7 +48,7 @@ func (l *Lease) tryAcquire(ctx context.Context, token string) (format.LeaseRecor
 	st, c := l.config.Store, l.config.Claim
 	rec, tag, err := st.ReadLeaseRecord(ctx)
 	if err == nil && c.Cluster != nil {
-		err = admitCluster(ctx, st, &rec, c.ClusterID)
+		err = admitCluster(c.Spelling, st, &rec, c.ClusterID)
 	}
 	if err != nil || rec.Token() == token { // with this token, an earlier attempt has succeeded and lost its reply
 		return rec, err
@@ -100,7 +100,7 @@ func (l *Lease) challenge(ctx context.Context, rec format.LeaseRecord, tag forma
 	if ours, err := announced(); ours || err != nil { // a node announces its token before it answers
 		return ours, err
 	}
-	return false, errInUse(ctx, st, &rec, node)
+	return false, errInUse(c.Spelling, st, &rec, node)
 }
 
 // nextHolder returns the entry of this single node as the successor of was. The incarnation (Born) carries over only
@@ -109,7 +109,7 @@ func (l *Lease) nextHolder(ctx context.Context, was format.Holder, token string)
 	next := format.Holder{Kind: format.KindNode, Name: l.config.Claim.Node, Token: token, Born: was.Born}
 	switch {
 	case was.Kind == format.KindCluster:
-		return was, unfit(ctx, "%s belongs to a cluster, and this is a single node: check %s and %s; "+
+		return was, unfit(l.config.Claim.Spelling, "%s belongs to a cluster, and this is a single node: check %s and %s; "+
 			"if that cluster has stopped for good, run `weft archive init --release`", l.config.Store.Location, setting.ArchiveURL, setting.RedisURL)
 	case was.Token != "":
 		l.config.Store.Log.Warn("the archive's previous node did not stop cleanly, and is fenced if it still runs; its write-ahead log, or else the pages, supply the changes that the archive lacks", "node", was.Name)
@@ -125,12 +125,12 @@ func (l *Lease) nextHolder(ctx context.Context, was format.Holder, token string)
 }
 
 // unfit is [objects.Unfit] for a message that names settings.
-func unfit(ctx context.Context, message string, args ...any) error {
-	return objects.Unfit("%s", setting.FromContext(ctx).Sprintf(message, args...))
+func unfit(spelling setting.Spelling, message string, args ...any) error {
+	return objects.Unfit("%s", spelling.Sprintf(message, args...))
 }
 
 // errInUse returns the error for an archive whose holder has answered a probe.
-func errInUse(ctx context.Context, st *objects.Store, rec *format.LeaseRecord, node string) error {
+func errInUse(spelling setting.Spelling, st *objects.Store, rec *format.LeaseRecord, node string) error {
 	who := fmt.Sprintf("the single node %q", node)
 	if rec.Holder.Kind == format.KindCluster {
 		who = "a cluster"
@@ -139,12 +139,12 @@ func errInUse(ctx context.Context, st *objects.Store, rec *format.LeaseRecord, n
 		}
 		who += fmt.Sprintf(", whose node %q has answered", node)
 	}
-	return unfit(ctx, "%s is in use by %s; it is running, and nothing was changed. An archive has one writer: "+
+	return unfit(spelling, "%s is in use by %s; it is running, and nothing was changed. An archive has one writer: "+
 		"check %s and %s, or stop that first. For a staging server, make a copy with `weft archive copy`", st.Location, who, setting.ArchiveURL, setting.RedisURL)
 }
 
 // admitCluster returns an error if the archive belongs to a cluster with another id.
-func admitCluster(ctx context.Context, st *objects.Store, rec *format.LeaseRecord, id string) error {
+func admitCluster(spelling setting.Spelling, st *objects.Store, rec *format.LeaseRecord, id string) error {
 	if rec.Cluster == "" || rec.Cluster == id {
 		return nil
 	}
@@ -152,7 +152,7 @@ func admitCluster(ctx context.Context, st *objects.Store, rec *format.LeaseRecor
 	if id == "" {
 		ours = "this node has none"
 	}
-	return unfit(ctx, "%s belongs to the cluster with id %q, and %s: check %s and %s; "+
+	return unfit(spelling, "%s belongs to the cluster with id %q, and %s: check %s and %s; "+
 		"if that cluster has stopped for good, run `weft archive init --release`", st.Location, rec.Cluster, ours, setting.ArchiveURL, setting.ClusterID)
 }
 
@@ -170,7 +170,7 @@ func Attach(ctx context.Context, st *objects.Store, clusterID string) error {
 		return err
 	}
 	return updateVacant(ctx, st, func(rec *format.LeaseRecord) error {
-		err := admitCluster(ctx, st, rec, clusterID)
+		err := admitCluster(setting.Spelling{}, st, rec, clusterID)
 		rec.Cluster, rec.Holder, rec.ClusterToken = clusterID, format.Holder{Kind: format.KindCluster}, ""
 		return err
 	})
@@ -187,7 +187,7 @@ func updateVacant(ctx context.Context, st *objects.Store, change func(*format.Le
 			if node, err := probeHolder(ctx, st, was, tag, ""); err != nil {
 				return err
 			} else if node != "" {
-				return errInUse(ctx, st, &was, node)
+				return errInUse(setting.Spelling{}, st, &was, node)
 			}
 		}
 		rec.Term++
