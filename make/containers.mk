@@ -17,6 +17,7 @@ test-compose: build ## test compose.yaml, with images made from this machine's p
 .PHONY: test-faults
 test-faults: npm-packages build ## test a cluster under every fault, and with crowds of clients (needs Docker)
 	$(DOCKER_TEST) -parallel 2 -timeout 30m -run $(FAULTS) ./...
+	$(INSTALL) redis-server -- go test -count=1 -tags $(TAGS),weftnext -run $(call tests,cluster,RollbackWaits) ./cluster
 
 ALL_FAULTS = $(call tests,$(DOCKER_TESTS),Faults\b)
 

@@ -20,7 +20,7 @@ func TestFaults(t *testing.T) {
 			{"owner and edge killed together", faultKillTwo},
 			{"rolling restart", faultRollingRestart},
 			{"upgrade and downgrade", faultUpgrade},
-			{"upgrade from 97a0a69 and back", faultUpgradeFromFormat1},
+			{"nodes of an old release", faultOldRelease},
 			{"upgrade from the last release and back", faultUpgradeFromRelease},
 			{"node stopped and continued", faultStop},
 			{"redis killed", faultRedisKilled},

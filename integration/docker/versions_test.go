@@ -32,12 +32,7 @@ func faultUpgrade(t *testing.T, r *report) {
 	upgradeAndRollBack(t, r, build{needBinary(t), currentFormat}, build{nextBinary(t), currentFormat + 1}, "")
 }
 
-// faultUpgradeFromFormat1 does the same from the release that writes format version 1 to this checkout.
-func faultUpgradeFromFormat1(t *testing.T, r *report) {
-	upgradeAndRollBack(t, r, buildRelease(t, "97a0a69", 1), build{needBinary(t), currentFormat}, "")
-}
-
-// faultUpgradeFromRelease does the same from the last release, with an archive and cold rooms.
+// faultUpgradeFromRelease does the same from the last release, with roles, an archive and cold rooms.
 func faultUpgradeFromRelease(t *testing.T, r *report) {
 	upgradeAndRollBack(t, r, lastRelease(t), build{needBinary(t), currentFormat}, "file://"+t.TempDir())
 }
@@ -48,13 +43,14 @@ type build struct {
 	version int
 }
 
-// upgradeAndRollBack replaces the nodes one by one while clients edit. If archiveURL is not empty, the
-// idle rooms are cold whenever the build changes, and in the end the archive has to replace Redis.
+// upgradeAndRollBack replaces the nodes one by one while clients edit. If archiveURL is not empty, roles must hold
+// throughout, the idle rooms are cold whenever the build changes, and in the end the archive has to replace Redis.
 func upgradeAndRollBack(t *testing.T, r *report, older, newer build, archiveURL string) {
 	db := startRedis(t)
 	args := []string{"--save-interval", "500ms", "--room-idle-timeout", "1s"}
 	if archiveURL != "" {
 		args = append(args, "--archive-url", archiveURL, "--archive-interval", "1s", "--cold-after", "2s") // --dev creates the marker
+		args = append(args, "--rules-file", rolesFile(t))
 	}
 	c := (&faultCluster{redis: db, client: db.Client(), binary: older.path, args: args}).startAll(t)
 	c.begin(t, c.usualLoad(t))
@@ -88,6 +84,9 @@ func upgradeAndRollBack(t *testing.T, r *report, older, newer build, archiveURL 
 				poll.Until(t, "every node to own its part", func() bool { return c.isSpread(c.nodes) })
 				down = append(down, faults.Window{Node: n.Name, From: from, To: c.load.Since()})
 				c.pass(t, time.Second)
+				if archiveURL != "" {
+					c.checkRoles(t, fmt.Sprint("roles-", len(down)))
+				}
 			}
 			poll.Until(t, fmt.Sprintf("all nodes to write version %d", build.version), func() bool {
 				return c.metric(t, "weft_cluster_format_version") == build.version*len(c.nodes)
