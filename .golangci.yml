@@ -63,10 +63,6 @@ linters:
       - path: _test\.go
         linters: [staticcheck]
         text: ReadFrame is deprecated
-      # The tests of the deprecated names.
-      - path: deprecated\w*_test\.go
-        linters: [staticcheck]
-        text: SA1019
       # Programs that live only as long as a test or benchmark.
       - path: ^(integration|internal/testutil/program|cluster/internal/clustertest)/
         linters: [noctx, unparam]

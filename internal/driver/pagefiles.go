@@ -27,7 +27,7 @@ type PageFiles interface {
 	CanPut(ctx context.Context, id string, size int64) error
 }
 
-// ServesPages is embedded in a files.Service. Like [Driven], it adds nothing to the public API.
+// ServesPages is embedded in a files.Service. It adds nothing to the public API.
 type ServesPages func(Page) PageFiles
 
 func (f ServesPages) filesOf(p Page) PageFiles { return f(p) }

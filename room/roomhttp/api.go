@@ -51,7 +51,7 @@ type Config struct {
 	Webhooks *webhook.Desk
 	// Files has the files of the host's rooms. If nil, their routes answer 501.
 	Files *files.Service
-	// Health lists the present problems. If nil, its route answers 501.
+	// Health lists the present problems. If nil, there is no route for them.
 	Health func(context.Context) []Finding
 	// Limits are the limits of the host's rooms.
 	Limits room.Limits

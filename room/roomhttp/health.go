@@ -7,10 +7,13 @@ import (
 )
 
 func (a *api) healthOperations() []operation {
+	if a.config.Health == nil {
+		return nil
+	}
 	return []operation{{
 		method: "GET", path: "/v1/health", id: "getHealth", scope: anyScope,
 		summary: "Returns the problems of the server or of the whole cluster, with what users notice of each. The status is 200 even if there are some.",
-		status:  http.StatusOK, responseBody: asJSON(health{}), errors: []int{http.StatusNotImplemented},
+		status:  http.StatusOK, responseBody: asJSON(health{}),
 		do: a.getHealth,
 	}}
 }
@@ -40,9 +43,6 @@ type health struct {
 }
 
 func (a *api) getHealth(x *exchange) error {
-	if a.config.Health == nil {
-		return problem(http.StatusNotImplemented, "this server does not check its health")
-	}
 	answer := health{Status: "ok", Node: a.config.Node, Findings: []Finding{}}
 	seesAll := x.caller.May(Nodes, "") && roomsOf(x.caller) == nil
 	for _, f := range a.config.Health(x.r.Context()) {

@@ -13,7 +13,7 @@ func (c tenant) Authenticate(*http.Request) (Caller, error) { return c, nil }
 func (tenant) RoomPatterns() []string                       { return []string{"acme/*"} }
 
 func TestHealth(t *testing.T) {
-	if x := start(t); x.get("/v1/health").status != http.StatusNotImplemented {
+	if x := start(t); x.get("/v1/health").status != http.StatusNotFound {
 		t.Error("a server that checks nothing has an opinion")
 	}
 	with := func(access Access, findings ...Finding) func(*Config) {

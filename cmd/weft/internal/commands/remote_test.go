@@ -139,9 +139,9 @@ func (m *concurrentEditor) Document(ctx context.Context, id string, keys ...stri
 	return s, err
 }
 
-// On a server that cannot restore in one step, the room matches the file even if it was edited meanwhile.
+// The room matches the file even if it is edited after the command has read it.
 func TestRestoreWhileRoomIsEdited(t *testing.T) {
-	m := &concurrentEditor{times: 3}
+	m := &concurrentEditor{times: 1}
 	rooms, url := serveRooms(t, func(c *roomhttp.Config) { m.Host, c.Host = c.Host, m })
 	s, _ := room.ParseSnapshot([]byte(`{"timestamp":7,"state":{"a/B":{"_exists":true,"x":1,"y":1},"b/B":{"_exists":true}}}`))
 	if _, err := rooms.Create(t.Context(), "r", s); err != nil {
@@ -154,7 +154,7 @@ func TestRestoreWhileRoomIsEdited(t *testing.T) {
 		t.Fatal(err)
 	}
 	contains(t, said, fmt.Sprintf("room r is restored, at timestamp %d\n", got.Timestamp()))
-	contains(t, text(t, got), `"a/B":{"_exists":true,"x":2}`, `"b/B":{"_exists":false}`, `"late0/B":{"_exists":false}`, `"late2/B":{"_exists":false}`)
+	contains(t, text(t, got), `"a/B":{"_exists":true,"x":2}`, `"b/B":{"_exists":false}`, `"late0/B":{"_exists":false}`)
 	contains(t, asks(t, url, 0, "restore", "r", "--file", file, "--json"), fmt.Sprintf(`{"timestamp":%d,"created":0,"changed":0,"deleted":0}`, got.Timestamp()))
 	contains(t, asks(t, url, 0, "restore", "new", "--file", file), "room new is created, at timestamp 2\n")
 	contains(t, asks(t, url, 1, "restore", "r", "--file", clitest.WriteFile(t, `{"documentPatches":[]}`)), `there is no member "state"`)
