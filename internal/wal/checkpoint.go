@@ -45,7 +45,7 @@ func (c checkpoint) body() []byte {
 }
 
 func parseCheckpoint(body []byte) (c checkpoint) {
-	r := varint.Reader{Rest: body}
+	r := varint.NewReader(body)
 	c.upto = r.Number()
 	c.timestamp = r.Number()
 	c.contentChecksum = r.Number()

@@ -45,47 +45,47 @@ func (e *entry) appendTo(b []byte) []byte {
 	}
 	b = slices.Grow(b, size) // a whole document must not be copied again for what follows it
 	b = varint.Append(b, e.before, e.after, e.keyCount, e.receipt.Tab, e.receipt.Number)
-	b = varint.AppendText(b, e.metadata)
-	b = varint.AppendText(b, e.snapshot)
+	b = varint.AppendSignedText(b, e.metadata)
+	b = varint.AppendSignedText(b, e.snapshot)
 	for i := range e.changes {
 		c := &e.changes[i]
 		b = varint.Append(b, c.Before-e.before, c.Timestamp-c.Before, c.Time)
-		b = varint.AppendText(b, c.Kind)
-		b = varint.AppendText(b, c.Client)
-		b = varint.AppendText(b, c.Subject)
-		b = varint.AppendText(b, c.User)
-		b = varint.AppendText(b, c.Flips) // which entries of the patches have created or deleted a component
-		b = varint.AppendText(b, c.Patches)
+		b = varint.AppendSignedText(b, c.Kind)
+		b = varint.AppendSignedText(b, c.Client)
+		b = varint.AppendSignedText(b, c.Subject)
+		b = varint.AppendSignedText(b, c.User)
+		b = varint.AppendSignedText(b, c.Flips) // which entries of the patches have created or deleted a component
+		b = varint.AppendSignedText(b, c.Patches)
 	}
 	return b
 }
 
 // parseEntry reads what [entry.appendTo] has written. The entry shares its memory with body.
 func parseEntry(body []byte) (e entry, err error) {
-	r := varint.Reader{Rest: body}
+	r := varint.NewReader(body)
 	e.before = r.Number()
 	e.after = r.Number()
 	e.keyCount = r.Number()
 	e.receipt.Tab = r.Number()
 	e.receipt.Number = r.Number()
-	e.metadata = r.Text()
-	e.snapshot = r.Text()
-	if r.Bad || e.keyCount < 0 {
+	e.metadata = r.SignedText()
+	e.snapshot = r.SignedText()
+	if r.Err != nil || e.keyCount < 0 {
 		return e, fmt.Errorf("the fields at the start of its body of %d bytes are invalid", len(body))
 	}
-	for len(r.Rest) > 0 {
-		offset := len(body) - len(r.Rest)
+	for len(r.Data) > 0 {
+		offset := len(body) - len(r.Data)
 		var c document.Change
 		c.Before = e.before + r.Number()
 		c.Timestamp = c.Before + r.Number()
 		c.Time = r.Number()
-		c.Kind = document.ChangeKind(r.Text())
-		c.Client = string(r.Text())
-		c.Subject = string(r.Text())
-		c.User = string(r.Text())
-		c.Flips = r.Text()
-		c.Patches = r.Text()
-		if r.Bad {
+		c.Kind = document.ChangeKind(r.SignedText())
+		c.Client = string(r.SignedText())
+		c.Subject = string(r.SignedText())
+		c.User = string(r.SignedText())
+		c.Flips = r.SignedText()
+		c.Patches = r.SignedText()
+		if r.Err != nil {
 			return e, fmt.Errorf("the change at byte %d of its body of %d bytes is invalid", offset, len(body))
 		}
 		e.changes = append(e.changes, c)
@@ -95,7 +95,7 @@ func parseEntry(body []byte) (e entry, err error) {
 
 // timestampAfter returns [entry.after] from an entry's body, without reading the rest.
 func timestampAfter(body []byte) int64 {
-	r := varint.Reader{Rest: body}
+	r := varint.NewReader(body)
 	r.Number() // before
 	return r.Number()
 }

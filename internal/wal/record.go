@@ -53,7 +53,7 @@ func appendRecord(b []byte, kind, seq int64, room string, body []byte) []byte {
 	b = append(b, magic...)
 	b = append(b, make([]byte, headerLen-len(magic))...) // filled in below
 	b = varint.Append(b, kind, seq)
-	b = varint.AppendText(b, room)
+	b = varint.AppendSignedText(b, room)
 	b = append(b, body...)
 	content := b[start+headerLen:]
 	binary.LittleEndian.PutUint32(b[start+lengthOffset:], uint32(len(content)))
@@ -80,13 +80,13 @@ func parseRecord(data []byte) (r record, ok bool) {
 	if crc32.Checksum(data[headerLen:n], castagnoli) != storedChecksum(data) {
 		return r, false
 	}
-	d := varint.Reader{Rest: data[headerLen:n]}
+	d := varint.NewReader(data[headerLen:n])
 	r.kind = d.Number()
 	r.seq = d.Number()
-	r.room = string(d.Text())
-	r.body = d.Rest
+	r.room = string(d.SignedText())
+	r.body = d.Data
 	r.raw = data[:n]
-	return r, !d.Bad
+	return r, d.Err == nil
 }
 
 // whyInvalid says why data does not begin with a record. It gives lengths and checksums, and no content.

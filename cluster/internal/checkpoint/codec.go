@@ -9,6 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/varint"
 	"github.com/weftsync/weft/room"
 )
 
@@ -65,28 +66,28 @@ const (
 
 // decodeSession reverses encodeSession; ok is false if text is malformed.
 func decodeSession(id string, text []byte) (x engine.SessionState, edge string, ok bool) {
-	r := textReader{rest: text}
+	r := varint.NewReader(text)
 	x.ID = id
-	x.Client = r.text()
-	x.Grant.Permission = room.Permission(r.text())
-	x.Grant.Metadata = r.json()
-	if r.tag(keysFollow) {
+	x.Client = string(r.Text())
+	x.Grant.Permission = room.Permission(r.Text())
+	x.Grant.Metadata = readJSON(&r)
+	if readTag(&r, keysFollow) {
 		x.Keys = []string{}
-		for n := r.number(); n > 0 && !r.bad; n-- {
-			x.Keys = append(x.Keys, r.text())
+		for n := r.Uint(); n > 0 && r.Err == nil; n-- {
+			x.Keys = append(x.Keys, string(r.Text()))
 		}
 	}
-	if r.tag(excessFollows) {
-		x.ExcessBytes = int(r.number())
+	if readTag(&r, excessFollows) {
+		x.ExcessBytes = int(r.Uint())
 	}
-	x.Suppressed = r.tag(isSuppressed)
-	x.Stale = r.tag(isStale)
-	if r.tag(laterFollows) && json.Unmarshal(r.bytes(), &x.Later) != nil {
-		r.bad = true
+	x.Suppressed = readTag(&r, isSuppressed)
+	x.Stale = readTag(&r, isStale)
+	if readTag(&r, laterFollows) && json.Unmarshal(r.Text(), &x.Later) != nil {
+		r.Fail("the later fields are not JSON")
 	}
-	x.Presence = r.json()
-	edge = r.text()
-	return x, edge, !r.bad && len(r.rest) == 0 && (x.Presence == nil || json.Valid(x.Presence))
+	x.Presence = readJSON(&r)
+	edge = string(r.Text())
+	return x, edge, r.Err == nil && len(r.Data) == 0 && (x.Presence == nil || json.Valid(x.Presence))
 }
 
 func encodeOrder(sessions []engine.SessionState) []byte {
@@ -99,11 +100,11 @@ func encodeOrder(sessions []engine.SessionState) []byte {
 
 // decodeOrder reverses encodeOrder; ok is false if text is malformed.
 func decodeOrder(text []byte) (ids []string, ok bool) {
-	r := textReader{rest: text}
-	for len(r.rest) > 0 {
-		ids = append(ids, r.text())
+	r := varint.NewReader(text)
+	for len(r.Data) > 0 {
+		ids = append(ids, string(r.Text()))
 	}
-	return ids, !r.bad
+	return ids, r.Err == nil
 }
 
 // pageParser reads pages, which old checkpoints have as JSON; see [document.PageParser].
@@ -150,18 +151,18 @@ func encodeDirectory(pages []storedPage) (b []byte) {
 
 // decodeDirectory reverses encodeDirectory for n pages; ok is false if text is malformed.
 func decodeDirectory(text string, n int) (pages []storedPage, ok bool) {
-	r := textReader{rest: []byte(text)}
-	for len(r.rest) > 0 {
-		run, parts := r.number(), r.number()
-		p := storedPage{version: r.text(), parts: int(parts)}
-		if r.bad || run == 0 || run > uint64(n-len(pages)) || parts == 0 || parts > maxParts {
+	r := varint.NewReader([]byte(text))
+	for len(r.Data) > 0 {
+		run, parts := r.Uint(), r.Uint()
+		p := storedPage{version: string(r.Text()), parts: int(parts)}
+		if r.Err != nil || run == 0 || run > uint64(n-len(pages)) || parts == 0 || parts > maxParts {
 			return nil, false
 		}
 		for range run {
 			pages = append(pages, p)
 		}
 	}
-	return pages, !r.bad && len(pages) == n
+	return pages, r.Err == nil && len(pages) == n
 }
 
 func encodeForgotten(list []meta.Forgotten) (b []byte) {
@@ -196,62 +197,30 @@ func appendPair(b []byte, lesser, greater int64) []byte {
 
 // eachPair reads the pairs that appendPair wrote. It returns false if text is malformed.
 func eachPair(text []byte, each func(lesser, greater int64)) bool {
-	for len(text) > 0 {
-		lesser, n := binary.Uvarint(text)
-		greater, m := binary.Uvarint(text[max(0, n):])
-		if n <= 0 || m <= 0 || lesser >= greater || greater > maxTimestamp {
+	for r := varint.NewReader(text); len(r.Data) > 0; {
+		lesser, greater := r.Uint(), r.Uint()
+		if r.Err != nil || lesser >= greater || greater > maxTimestamp {
 			return false
 		}
 		each(int64(lesser), int64(greater))
-		text = text[n+m:]
 	}
 	return true
 }
 
-// textReader returns zero values after its first error.
-type textReader struct {
-	rest []byte
-	bad  bool
-}
-
-func (r *textReader) bytes() []byte {
-	n := r.number()
-	if n > uint64(len(r.rest)) {
-		r.bad, r.rest = true, nil
-		return nil
-	}
-	text := r.rest[:n]
-	r.rest = r.rest[n:]
-	return text
-}
-
-func (r *textReader) number() uint64 {
-	n, size := binary.Uvarint(r.rest)
-	if size <= 0 {
-		r.bad, r.rest = true, nil
-		return 0
-	}
-	r.rest = r.rest[size:]
-	return n
-}
-
-// tag consumes the next byte if it is t.
-func (r *textReader) tag(t byte) (found bool) {
-	r.rest, found = bytes.CutPrefix(r.rest, []byte{t})
+// readTag consumes the next byte if it is tag.
+func readTag(r *varint.Reader, tag byte) (found bool) {
+	r.Data, found = bytes.CutPrefix(r.Data, []byte{tag})
 	return found
 }
 
-func (r *textReader) text() string { return string(r.bytes()) }
-
-func (r *textReader) json() json.RawMessage {
-	if len(r.rest) == 0 || r.rest[0] > 1 {
-		r.bad, r.rest = true, nil
-		return nil
+// readJSON reads 0, or 1 and a text, which it copies.
+func readJSON(r *varint.Reader) json.RawMessage {
+	switch r.Byte() {
+	case 0:
+	case 1:
+		return append(json.RawMessage{}, r.Text()...)
+	default:
+		r.Fail("a value is neither absent nor present")
 	}
-	some := r.rest[0] == 1
-	r.rest = r.rest[1:]
-	if !some {
-		return nil
-	}
-	return append(json.RawMessage{}, r.bytes()...)
+	return nil
 }

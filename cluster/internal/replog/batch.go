@@ -135,7 +135,7 @@ func ParseBatch(data []byte) (x Batch, err error) {
 			r.Fail("the rules that end here are invalid")
 		}
 	}
-	r.expectEnd()
+	r.ExpectEnd()
 	return x, r.Err
 }
 

@@ -137,7 +137,7 @@ func ParseBundle(data []byte) (*Bundle, error) {
 	for i := uint64(0); i < n && r.Err == nil; i++ {
 		x.Outputs = append(x.Outputs, r.output(version))
 	}
-	r.expectEnd()
+	r.ExpectEnd()
 	return x, r.Err
 }
 

@@ -138,12 +138,12 @@ func hashAt(reply []any, n int) map[string]string {
 // readSessions decodes the sessions. order is their ids, one after the other.
 func (c *Checkpoint) readSessions(order string, sessions map[string]string) error {
 	c.Homes = map[string]string{}
-	for ids := (decoder{rest: order}); ids.rest != ""; {
+	for ids := newDecoder(order); len(ids.Data) > 0; {
 		id := ids.text()
-		d := decoder{rest: sessions[id]}
+		d := newDecoder(sessions[id])
 		x := engine.SessionState{ID: id, Client: d.text(), Grant: d.grant(), Presence: d.optional()}
 		c.Homes[id] = d.text()
-		if ids.failed || !d.done() || x.Presence != nil && !json.Valid(x.Presence) {
+		if ids.Err != nil || !d.done() || x.Presence != nil && !json.Valid(x.Presence) {
 			return damaged("session %d is malformed or missing", len(c.Sessions))
 		}
 		c.Sessions = append(c.Sessions, x)

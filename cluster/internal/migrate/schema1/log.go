@@ -135,11 +135,11 @@ func (r Reader) readLog(ctx context.Context, stem string) (*Log, error) {
 // decodeSenders reads the edges of a log's base. The sender with no name stands for unknown ones.
 func decodeSenders(text string) (senders map[string]*sender, ok bool) {
 	senders = map[string]*sender{"": {}}
-	d := decoder{rest: text}
+	d := newDecoder(text)
 	if text != "" {
-		for n := d.number(); n > 0 && !d.failed; n-- {
+		for n := d.Uint(); n > 0 && d.Err == nil; n-- {
 			node := d.text()
-			senders[node] = &sender{last: d.number(), died: d.number()}
+			senders[node] = &sender{last: d.Uint(), died: d.Uint()}
 		}
 	}
 	return senders, d.done()
@@ -147,10 +147,10 @@ func decodeSenders(text string) (senders map[string]*sender, ok bool) {
 
 // add adds a batch's items if it is its sender's next one. It returns false if it is malformed.
 func (l *Log) add(at logID, batch string, senders map[string]*sender, tries map[string]string) bool {
-	d := decoder{rest: batch}
-	version, node, number := d.number(), d.text(), d.number()
+	d := newDecoder(batch)
+	version, node, number := d.Uint(), d.text(), d.Uint()
 	var items []item
-	for n := d.number(); n > 0 && !d.failed; n-- {
+	for n := d.Uint(); n > 0 && d.Err == nil; n-- {
 		items = append(items, d.item())
 	}
 	if version != 1 || !d.done() {
@@ -183,21 +183,21 @@ func (l *Log) add(at logID, batch string, senders map[string]*sender, tries map[
 }
 
 func (d *decoder) item() item {
-	it := item{kind: d.number(), room: d.text(), session: d.text()}
+	it := item{kind: d.Uint(), room: d.text(), session: d.text()}
 	switch it.kind {
 	case joins:
 		it.client, it.permission = d.text(), d.grant().Permission
 	case sends:
 		it.message = d.text()
 	case regrants:
-		it.permission, _ = d.grant().Permission, d.number()
+		it.permission, _ = d.grant().Permission, d.Uint()
 	case listSessions:
-		d.number()
+		d.Uint()
 	case disconnects:
-		_, _, _ = d.number(), d.text(), d.number()
+		_, _, _ = d.Uint(), d.text(), d.Uint()
 	case leaves, nodeDied:
 	default:
-		d.fail()
+		d.Fail("the kind of a value is unknown")
 	}
 	return it
 }

@@ -37,12 +37,12 @@ func (s *Span) Add(b []byte, c room.Change) []byte {
 	b = binary.AppendVarint(b, c.Before-s.To)
 	b = binary.AppendVarint(b, c.Timestamp-c.Before)
 	client, flips := document.PackUser(&c)
-	b = varint.AppendText(varint.AppendText(varint.AppendText(b, string(c.Kind)), client), c.Subject)
+	b = varint.AppendSignedText(varint.AppendSignedText(varint.AppendSignedText(b, string(c.Kind)), client), c.Subject)
 	if s.Changes == 0 {
 		s.From, s.Start = c.Before, c.Time
 	}
 	s.Changes, s.To, s.End = s.Changes+1, c.Timestamp, c.Time
-	return varint.AppendText(varint.AppendText(b, flips), c.Patches)
+	return varint.AppendSignedText(varint.AppendSignedText(b, flips), c.Patches)
 }
 
 // Parse decodes changes, and checks that they match the span. Their patches share memory with text.
@@ -57,14 +57,14 @@ func (s Span) Parse(text []byte) ([]room.Change, error) {
 // ParseChanges decodes changes, and fails if there are more than limit.
 func ParseChanges(text []byte, limit int64) (changes []room.Change, err error) {
 	var last room.Change
-	for r := (varint.Reader{Rest: text}); len(r.Rest) > 0; changes = append(changes, last) {
+	for r := varint.NewReader(text); len(r.Data) > 0; changes = append(changes, last) {
 		last.Time += r.Number()
 		last.Before = last.Timestamp + r.Number()
 		last.Timestamp = last.Before + r.Number()
-		last.Kind, last.Client, last.Subject = document.ChangeKind(r.Text()), string(r.Text()), string(r.Text())
-		last.Flips, last.Patches = r.Text(), r.Text()
+		last.Kind, last.Client, last.Subject = document.ChangeKind(r.SignedText()), string(r.SignedText()), string(r.SignedText())
+		last.Flips, last.Patches = r.SignedText(), r.SignedText()
 		document.UnpackUser(&last)
-		if r.Bad || int64(len(changes)) >= limit {
+		if r.Err != nil || int64(len(changes)) >= limit {
 			return nil, ErrChanges
 		}
 	}

@@ -100,13 +100,13 @@ type Thinning struct {
 // ParseHead decodes and validates the decompressed head of a room.
 func ParseHead(id string, content []byte) (*Head, error) {
 	line, rest, _ := bytes.Cut(content, []byte("\n"))
-	h, r := new(Head), varint.Reader{Rest: rest}
-	h.Extras = r.Text()
-	h.InlineData = r.Rest
+	h, r := new(Head), varint.NewReader(rest)
+	h.Extras = r.SignedText()
+	h.InlineData = r.Data
 	switch err := json.Unmarshal(line, h); {
 	case h.Format > Version:
 		return nil, fmt.Errorf("it has format %d, and this build knows only format %d: %w", h.Format, Version, ErrLaterFormat)
-	case err != nil || r.Bad || h.Format < 1 || !h.Consistent():
+	case err != nil || r.Err != nil || h.Format < 1 || !h.Consistent():
 		return nil, errors.New("it is not a valid head")
 	case h.Room != EncodeID(id):
 		return nil, errors.New("it is the head of another room")
@@ -117,7 +117,7 @@ func ParseHead(id string, content []byte) (*Head, error) {
 // Encode is the inverse of [ParseHead].
 func (h *Head) Encode() []byte {
 	line, _ := json.Marshal(h) // encoding strings and numbers cannot fail
-	return slices.Concat(line, varint.AppendText([]byte("\n"), h.Extras), h.InlineData)
+	return slices.Concat(line, varint.AppendSignedText([]byte("\n"), h.Extras), h.InlineData)
 }
 
 // Consistent reports whether the index is valid and ordered, and has a snapshot with all the changes after it.

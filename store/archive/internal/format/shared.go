@@ -61,7 +61,7 @@ func (rec *LeaseRecord) Settled() bool { return rec.Holder.Kind == KindNode && r
 // EncodeMetadata encodes the metadata entries in the order of their names.
 func EncodeMetadata(entries map[string]string) (content []byte) {
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
-		content = varint.AppendText(varint.AppendText(content, name), entries[name])
+		content = varint.AppendSignedText(varint.AppendSignedText(content, name), entries[name])
 	}
 	return content
 }
@@ -69,9 +69,9 @@ func EncodeMetadata(entries map[string]string) (content []byte) {
 // ParseMetadata is the inverse of [EncodeMetadata].
 func ParseMetadata(content []byte) (map[string]string, error) {
 	entries := map[string]string{}
-	for r := (varint.Reader{Rest: content}); len(r.Rest) > 0; {
-		name, text := r.Text(), r.Text()
-		if r.Bad {
+	for r := varint.NewReader(content); len(r.Data) > 0; {
+		name, text := r.SignedText(), r.SignedText()
+		if r.Err != nil {
 			return nil, errors.New("it is not a list of names and texts")
 		}
 		entries[string(name)] = string(text)
@@ -84,12 +84,12 @@ func NotePrefix(t time.Time) string { return fmt.Sprintf("%s%012d", ErasedPrefix
 
 // EncodeNote encodes the note that a room was erased at a timestamp.
 func EncodeNote(id string, erased int64) []byte {
-	return varint.AppendText(binary.AppendVarint(nil, erased), id)
+	return varint.AppendSignedText(binary.AppendVarint(nil, erased), id)
 }
 
 // ParseNote is the inverse of [EncodeNote].
 func ParseNote(content []byte) (id string, erased int64, ok bool) {
-	r := varint.Reader{Rest: content}
-	erased, id = r.Number(), string(r.Text())
-	return id, erased, !r.Bad
+	r := varint.NewReader(content)
+	erased, id = r.Number(), string(r.SignedText())
+	return id, erased, r.Err == nil
 }
