@@ -84,8 +84,6 @@ type Progress struct {
 	Leaving bool
 }
 
-var ()
-
 // Erase implements [Host]. It saves the erased room, and then removes earlier copies from the storage and from
 // the write-ahead log.
 func (m *Manager) Erase(ctx context.Context, id string, closedFor time.Duration, g Guard) error {

@@ -85,7 +85,7 @@ func (a *api) bans(x *exchange) ([]apiv1.Ban, error) {
 	all, err := a.config.Host.Bans(x.r.Context(), x.room)
 	list := make([]apiv1.Ban, len(all))
 	for i, b := range all {
-		list[i] = apiv1.Ban{b.Client, meta.FromClock(b.Until), b.Reason}
+		list[i] = apiv1.Ban{ClientID: b.Client, Until: meta.FromClock(b.Until), Reason: b.Reason}
 	}
 	slices.SortFunc(list, func(a, b apiv1.Ban) int { return strings.Compare(a.ClientID, b.ClientID) })
 	return list, err

@@ -170,7 +170,7 @@ func (a *api) patchDocument(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(timestamp))
-	answer := changed{Changed: apiv1.Changed{timestamp}}
+	answer := changed{Changed: apiv1.Changed{Timestamp: timestamp}}
 	answer.listIgnored(w.Patches, missing)
 	return x.send(http.StatusOK, answer)
 }

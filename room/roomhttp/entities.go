@@ -263,7 +263,7 @@ func (a *api) deleteEntity(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(timestamp))
-	return x.send(http.StatusOK, apiv1.Changed{timestamp})
+	return x.send(http.StatusOK, apiv1.Changed{Timestamp: timestamp})
 }
 
 // writeDeletion deletes the components that the entity has now. As when a page deletes a shape, a component that

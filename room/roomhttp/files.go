@@ -194,7 +194,7 @@ func (a *api) pruneFiles(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.send(http.StatusOK, apiv1.PrunedFiles{shownFiles(done.Removed), done.Kept, done.InUse})
+	return x.send(http.StatusOK, apiv1.PrunedFiles{Removed: shownFiles(done.Removed), Kept: done.Kept, InUse: done.InUse})
 }
 
 // copyFiles copies the room's files before the copy is created, so that nobody sees the copy without them.

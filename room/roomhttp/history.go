@@ -204,7 +204,7 @@ func (a *api) revertChanges(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(done.Timestamp))
-	shown := apiv1.Reverted{x.shownRestored(done.Restored), append([]string{}, done.Skipped...)}
+	shown := apiv1.Reverted{Restored: x.shownRestored(done.Restored), Skipped: append([]string{}, done.Skipped...)}
 	if len(authors) == 1 && done.Created+done.Changed+done.Deleted+len(done.Skipped) == 0 {
 		done.Absent = authors
 	}

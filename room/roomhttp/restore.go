@@ -32,7 +32,7 @@ func (x *exchange) shownRestored(done room.Restored) apiv1.Restored {
 		Entities: apiv1.Entities(done.Entities), Revived: done.Revived, Repairs: shownRepairs(x.repairs),
 	}
 	if !done.FromTime.IsZero() {
-		shown.At = &apiv1.Point{done.From, done.FromTime}
+		shown.At = &apiv1.Point{Timestamp: done.From, Time: done.FromTime}
 	}
 	return shown
 }

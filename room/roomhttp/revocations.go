@@ -116,7 +116,7 @@ func (a *api) readRevoke(x *exchange) (apiv1.Revoke, error) {
 		TTL      string    `json:"ttl"`
 	}
 	err := a.bodies.decode(x, &body)
-	return apiv1.Revoke{apiv1.Whose{string(body.JTI), string(body.Subject), string(body.ClientID)}, body.TTL}, err
+	return apiv1.Revoke{Whose: apiv1.Whose{JTI: string(body.JTI), Subject: string(body.Subject), ClientID: string(body.ClientID)}, TTL: body.TTL}, err
 }
 
 func (a *api) revoke(x *exchange) error {
@@ -140,7 +140,7 @@ func (a *api) revoke(x *exchange) error {
 }
 
 func (a *api) endRevocation(x *exchange) error {
-	whose := apiv1.Whose{x.text("jti"), x.text("subject"), x.text("clientId")}
+	whose := apiv1.Whose{JTI: x.text("jti"), Subject: x.text("subject"), ClientID: x.text("clientId")}
 	if x.r.ContentLength != 0 && whose == (apiv1.Whose{}) {
 		r, err := a.readRevoke(x)
 		if err != nil {

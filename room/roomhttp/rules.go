@@ -46,7 +46,7 @@ func (a *api) ruleOperations() []operation {
 func shownViolations(l *rules.List) []apiv1.Violation {
 	shown := make([]apiv1.Violation, len(l.Items))
 	for i, v := range l.Items {
-		shown[i] = apiv1.Violation{v.Key, v.Field, v.Rule, v.Problem, v.Example}
+		shown[i] = apiv1.Violation{Key: v.Key, Field: v.Field, Rule: v.Rule, Problem: v.Problem, Example: v.Example}
 	}
 	return shown
 }
@@ -55,7 +55,7 @@ func shownRepairs(l *rules.List) apiv1.Repairs {
 	if l == nil || len(l.Items) == 0 {
 		return apiv1.Repairs{}
 	}
-	return apiv1.Repairs{new(shownViolations(l)), l.More}
+	return apiv1.Repairs{Repaired: new(shownViolations(l)), MoreRepairs: l.More}
 }
 
 // enableRepair turns on repair of the request's document, and records the repairs in x.

@@ -60,7 +60,7 @@ func (a *api) listVersions(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	shown := apiv1.Versions{[]apiv1.Version{}}
+	shown := apiv1.Versions{Versions: []apiv1.Version{}}
 	for _, v := range slices.Backward(versions) {
 		shown.Versions = append(shown.Versions, apiv1.Version(v))
 	}

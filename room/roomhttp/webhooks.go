@@ -116,7 +116,7 @@ func (a *api) replayWebhooks(x *exchange) error {
 	if n == 0 && which.ID != "" {
 		return problem(http.StatusNotFound, "no failed event has this id; GET /v1/webhooks/failed lists them")
 	}
-	return x.send(http.StatusOK, apiv1.Replayed{n})
+	return x.send(http.StatusOK, apiv1.Replayed{Replayed: n})
 }
 
 func (a *api) testWebhook(x *exchange) error {
