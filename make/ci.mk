@@ -3,8 +3,8 @@
 # The stages that wait most come first, while the programs of the later stages are compiled beside them.
 # The light stages hardly load the machine, and run beside the first stage. Kubernetes and the browsers each keep
 # two slow cores busy, so they take turns.
-LONG_LIGHT     := test-platform test-balancers test-monitoring
-LONG_WAITING   := test-docker test-faults test-compose test-race kube-test test-embedding test-browser test-ordinary test-npm
+LONG_LIGHT     := test-balancers test-monitoring test-platform
+LONG_WAITING   := test-docker test-compose test-embedding test-faults test-race kube-test test-browser test-ordinary test-npm
 LONG_COMPUTING := build-race s3-server lint
 LONG_CHECKING  := chart-test
 

@@ -29,7 +29,7 @@ test-race: ## run all Go tests with the race detector (some use redis-server, Po
 	$(INSTALL) gcc redis-server postgres pgbouncer versitygw
 	status=0; \
 	$(RACE_TEST) -p 3 -parallel 4 $(EXCEPT_CLUSTER) || status=1; \
-	$(RACE_TEST) -p 2 -parallel 6 $(SMALL_CLUSTERS) || status=1; \
+	$(RACE_TEST) -p 2 -parallel 3 $(SMALL_CLUSTERS) || status=1; \
 	exit $$status
 
 .PHONY: test-simulator
