@@ -187,7 +187,7 @@ func (s *saver) upToDateLocked() bool {
 func (s *saver) save(ctx context.Context, slots *flow.Limit, leaving bool) error {
 	r := s.room
 	r.mu.Lock()
-	has, size := s.upToDateLocked() && !leaving, r.state.Document().Size()
+	has, size, changes := s.upToDateLocked() && !leaving, r.state.Document().Size(), s.behind.Changes.Bytes()
 	r.mu.Unlock()
 	if has {
 		return nil
@@ -197,8 +197,13 @@ func (s *saver) save(ctx context.Context, slots *flow.Limit, leaving bool) error
 		return err
 	}
 	defer slots.Release(job)
-	if _, readsBack := r.config.Storage.(Archive); leaving && readsBack {
+	switch texts := size + 2*changes; { // the snapshot's JSON, and the changes before and after compression
+	case leaving && s.archived: // it is read back
 		defer r.config.Budget.Yield(ctx, budget.LoadedSize(size, r.config.Limits.MaxDocumentBytes))()
+	case slots == r.manager.savers: // nobody waits for it
+		defer r.config.Budget.Yield(ctx, texts)()
+	default:
+		defer r.config.Budget.Occupy(texts)()
 	}
 	if err := s.busy.Acquire(ctx); err != nil {
 		return err

@@ -122,7 +122,7 @@ func (b *Budget) Enter() (leave func()) {
 // Yield reserves memory for background work that must not be refused, such as reading a saved room back. If the bytes do
 // not fit, it first waits a while for the requests of [Budget.Enter] to end. The caller must call release.
 func (b *Budget) Yield(ctx context.Context, bytes int) (release func()) {
-	if b == nil || bytes <= LoadedSize(SmallRoom, math.MaxInt) {
+	if !b.counts(bytes) {
 		return func() {}
 	}
 	if release, err := b.TryReserve(0, bytes); err == nil {
@@ -138,8 +138,21 @@ func (b *Budget) Yield(ctx context.Context, bytes int) (release func()) {
 		case <-ctx.Done():
 		}
 	}
+	return b.Occupy(bytes)
+}
+
+// Occupy is like [Budget.Yield] for work that a request may be waiting for, and does not wait. Later requests wait for it.
+func (b *Budget) Occupy(bytes int) (release func()) {
+	if !b.counts(bytes) {
+		return func() {}
+	}
 	release, _ = b.take(bytes, math.MaxInt64)
 	return release
+}
+
+// counts reports whether background work is large enough for a reservation.
+func (b *Budget) counts(bytes int) bool {
+	return b != nil && bytes > LoadedSize(SmallRoom, math.MaxInt)
 }
 
 // idle returns the most that a process without rooms and requests takes.

@@ -85,5 +85,12 @@ func TestBackgroundWorkAndRequestsTakeTurns(t *testing.T) {
 		}
 		(<-granted)()
 		mustReserve(t, b, 60*mib)()
+
+		defer b.Enter()()
+		release := b.Occupy(200 * mib) // it does not wait for the request
+		if _, err := b.TryReserve(0, mib); !errors.Is(err, budget.ErrShort) {
+			t.Errorf("a request beside a save: %v", err)
+		}
+		release()
 	})
 }

@@ -40,6 +40,9 @@ func (b *Changes) Add(c document.Change) {
 	}
 }
 
+// Bytes returns the memory of the changes.
+func (b *Changes) Bytes() int { return int(b.bytes) }
+
 // share returns the memory limit divided by a number, but at most a number of bytes.
 func (b *Changes) share(divisor, limit int64) int64 {
 	if b.MemoryLimit == 0 {

@@ -76,7 +76,7 @@ func newDraft(was *format.Head, u Update, m mode, changes []room.Change, lost *R
 	if seal {
 		d.Segments = append(d.Segments, format.Segment{Seq: d.Seq, Span: d.Inline})
 	}
-	snap := m != extend || len(d.Snapshots) == 0 || needsSnapshot(changes) || d.snapshotDue(u.Final, now)
+	snap := m != extend || len(d.Snapshots) == 0 || needsSnapshot(changes) || d.snapshotDue(u.Final || d.hasBulk(changes), now)
 	if snap {
 		d.Snapshots = slices.DeleteFunc(d.Snapshots, func(s format.Snapshot) bool { return s.Seq == d.Seq })
 		next := format.Snapshot{Seq: d.Seq, Timestamp: s.Timestamp(), Time: now}
@@ -123,9 +123,15 @@ func needsSnapshot(changes []room.Change) bool {
 	return false
 }
 
-func (d *draft) snapshotDue(final bool, now int64) bool {
+// hasBulk reports whether a change is so large that its replay would take more memory than the room's snapshot.
+func (d *draft) hasBulk(changes []room.Change) bool {
+	const parsedPerByte = 4
+	return slices.ContainsFunc(changes, func(c room.Change) bool { return int64(len(c.Patches)) > max(d.Latest().Size/parsedPerByte, minWeight) })
+}
+
+func (d *draft) snapshotDue(wanted bool, now int64) bool {
 	latest := d.Latest()
-	return latest.Seq < d.Seq && (final || d.Weight > max(latest.Size, minWeight) ||
+	return latest.Seq < d.Seq && (wanted || d.Weight > max(latest.Size, minWeight) ||
 		len(d.SegmentsAfter(latest.Seq)) > rooms.MaxSegmentsBehind || meta.FromClock(now).Sub(meta.FromClock(latest.Time)) >= snapshotInterval)
 }
 

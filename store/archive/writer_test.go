@@ -8,6 +8,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -137,6 +138,7 @@ func TestWhenASnapshotIsWritten(t *testing.T) {
 		"an edit":           {func(o *Owner) { o.Edit("b") }, 1, "edit edit"},
 		"a segment":         {func(o *Owner) { o.LargeEdit() }, 1, "edit edit"},
 		"heavy changes":     {func(o *Owner) { o.LargeEdit().Write().LargeEdit().LargeEdit().LargeEdit() }, 2, "edit edit edit edit edit"},
+		"one bulk change":   {func(o *Owner) { o.Edit(strings.Repeat("x", 3<<20)).Write().Edit(strings.Repeat("x", 2<<20)) }, 3, "edit edit edit"},
 		"the next day":      {func(o *Owner) { o.Now += meta.Clock(time.Unix(24*3600, 0)); o.Edit("b") }, 2, "edit edit"},
 		"a lost change":     {func(o *Owner) { o.Edit("b").Edit("c").Edit("d").Changes[1] = room.Change{} }, 2, "edit gap edit"},
 		"all changes lost":  {func(o *Owner) { o.Edit("b").Changes = nil }, 2, "edit gap"},

@@ -67,7 +67,7 @@ func (d *Document) Apply(l *wire.List, timestamp int64) bool {
 // apply applies one patch and stamps its fields with timestamp. It stops and returns false at a
 // delta that [Component.set] rejects, in which case the document must be rolled back.
 func (d *Document) apply(entries wire.ComponentPatches, timestamp int64) bool {
-	isBulk, packs := len(entries) >= bulkEntries && !d.presence, false
+	isBulk, deletes := len(entries) >= bulkEntries && !d.presence, false
 	for i := range entries {
 		p := &entries[i]
 		at, known := d.index[string(p.Key)]
@@ -90,11 +90,11 @@ func (d *Document) apply(entries wire.ComponentPatches, timestamp int64) bool {
 		}
 		if isBulk && (p.Exists != wire.Updates || !d.mayRepeat) {
 			d.packBeforeWrite(at)
-			packs = true
 		}
 		c := d.writable(at, known, p.Key, timestamp)
 		if p.Exists == wire.Deletes {
 			c.delete(d, p.Fields, timestamp)
+			deletes = true
 			continue
 		}
 		if was != live {
@@ -106,7 +106,7 @@ func (d *Document) apply(entries wire.ComponentPatches, timestamp int64) bool {
 			return false
 		}
 	}
-	if packs {
+	if isBulk && deletes {
 		d.packPagesOf(timestamp)
 	}
 	return true

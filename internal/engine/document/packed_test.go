@@ -150,7 +150,7 @@ func TestAPasteIsPackedAtOnce(t *testing.T) {
 	recount(t, d)
 }
 
-func TestABulkEditLeavesItsComponentsPacked(t *testing.T) {
+func TestABulkEditLeavesMostComponentsPacked(t *testing.T) {
 	d := New()
 	commit := func(value string, mayRepeat bool) {
 		var entries []string
@@ -163,11 +163,14 @@ func TestABulkEditLeavesItsComponentsPacked(t *testing.T) {
 	for _, value := range []string{`{"_exists":true,"x":1}`, `{"x":2}`, `{"_exists":false}`, `{"_exists":true,"x":3}`} {
 		commit(value, false)
 	}
-	if n := countPacked(d); n != bulkEntries {
-		t.Errorf("%d components are packed, want %d", n, bulkEntries)
+	if n, least := countPacked(d), bulkEntries/pageLen*(pageLen-bulkWrites); n < least {
+		t.Errorf("%d components are packed, want at least %d", n, least)
 	}
 	if commit(`{"x":4}`, true); countPacked(d) > 0 {
 		t.Errorf("%d components are packed during a drag", countPacked(d))
+	}
+	if commit(`{"_exists":false}`, true); countPacked(d) != bulkEntries {
+		t.Errorf("%d tombstones are packed, want all", countPacked(d))
 	}
 }
 

@@ -43,8 +43,8 @@ func (d *Document) packNewPages(first int) {
 	}
 }
 
-// A patch with bulkEntries entries has at most bulkWrites of a page's components unpacked, and none when it ends. Otherwise
-// a restore, or an edit of everything, would leave the whole document unpacked, at more than twice its size.
+// A patch with bulkEntries entries leaves at most bulkWrites of a page's components unpacked. Otherwise a restore, or an
+// edit of everything, would leave the whole document unpacked, at more than twice its size.
 const bulkEntries, bulkWrites = 4096, 4
 
 // packBeforeWrite is called before a bulk patch writes the component at a position, which may be a new one.
@@ -67,7 +67,7 @@ func (d *Document) packBeforeWrite(at uint32) {
 	}
 }
 
-// packPagesOf packs the pages that were changed at a timestamp, which frees the text of what the change has replaced.
+// packPagesOf packs the pages that were changed at a timestamp, which frees the text of what the change has deleted.
 func (d *Document) packPagesOf(timestamp int64) {
 	for i, p := range d.pages {
 		if p.latest == timestamp {
