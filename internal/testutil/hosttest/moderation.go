@@ -12,8 +12,6 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// moderator returns the next host, and skips the test if that is no moderator.
-
 // tab is a session whose new tokens name its subject.
 type tab struct {
 	*client
