@@ -144,8 +144,9 @@ func (n *Node) overdraw(ctx context.Context, server *redishealth.Server, id stri
 	if stored == 0 {
 		return func() {}, nil
 	}
-	release, ok := server.Overdraw(ctx, stored, 2*n.config.SaveInterval, func() bool { return n.lacksCheckpoint(n.ctx, id) })
+	release, ok := server.Overdraw(ctx, stored, 2*n.config.SaveInterval, func(ctx context.Context) bool { return n.lacksCheckpoint(ctx, id) })
 	if !ok {
+		n.stats.refusedForSpace.Store(new(time.Now()))
 		return nil, &room.NotAsked{Why: driver.ErrRedisShort}
 	}
 	return release, nil

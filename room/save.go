@@ -169,7 +169,7 @@ func (s *saver) due() {
 	if closed {
 		return
 	}
-	_ = s.save(r.manager.ctx, r.manager.savers, false) // errors are logged and retried
+	_ = s.save(r.manager.ctx, r.manager.savers, whenDue) // errors are logged and retried
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.queued = false
@@ -182,10 +182,18 @@ func (s *saver) upToDateLocked() bool {
 	return !unsaved
 }
 
-// save saves the room if it has changed since the last save. If it is leaving memory, an archive is called even without
-// changes. slots limits concurrent saves.
-func (s *saver) save(ctx context.Context, slots *flow.Limit, leaving bool) error {
-	r := s.room
+// occasion says why a room is saved.
+type occasion int
+
+const (
+	whenDue     occasion = iota // nobody waits for it
+	whenAsked                   // a caller waits
+	whenLeaving                 // it is leaving memory, so an archive is called even without changes, and reads it back
+)
+
+// save saves the room if it has changed since the last save. slots limits concurrent saves.
+func (s *saver) save(ctx context.Context, slots *flow.Limit, when occasion) error {
+	r, leaving := s.room, when == whenLeaving
 	r.mu.Lock()
 	has, size, changes := s.upToDateLocked() && !leaving, r.state.Document().Size(), s.behind.Changes.Bytes()
 	r.mu.Unlock()
@@ -198,9 +206,9 @@ func (s *saver) save(ctx context.Context, slots *flow.Limit, leaving bool) error
 	}
 	defer slots.Release(job)
 	switch texts := size + 2*changes; { // the snapshot's JSON, and the changes before and after compression
-	case leaving && s.archived: // it is read back
+	case leaving:
 		defer r.config.Budget.Yield(ctx, budget.LoadedSize(size, r.config.Limits.MaxDocumentBytes))()
-	case slots == r.manager.savers: // nobody waits for it
+	case when == whenDue && r.hasLastingLog(): // a later save loses nothing
 		defer r.config.Budget.Yield(ctx, texts)()
 	default:
 		defer r.config.Budget.Occupy(texts)()
@@ -328,7 +336,7 @@ func (s *saver) failed(now *UnsavedRoom, took time.Duration) (closed bool) {
 // Flush saves the room now if it has changed. If it returns nil, every change acknowledged before
 // the call is saved.
 func (r *Room) Flush(ctx context.Context) error {
-	if err := r.saver.save(ctx, r.manager.flushers, false); err != nil {
+	if err := r.saver.save(ctx, r.manager.flushers, whenAsked); err != nil {
 		return fmt.Errorf("save room %q: %w", r.id, err)
 	}
 	return nil
@@ -340,7 +348,7 @@ func (r *Room) readBack(ctx context.Context) error {
 	if !r.saver.archived {
 		return nil
 	}
-	if err := r.saver.save(ctx, r.manager.flushers, true); err != nil {
+	if err := r.saver.save(ctx, r.manager.flushers, whenLeaving); err != nil {
 		return fmt.Errorf("compare room %q with the archive: %w", r.id, err)
 	}
 	return nil

@@ -3,6 +3,7 @@ package redishealth
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,8 @@ const (
 	// maxOverdraftAge is how long a room counts if it does not go cold, as when a client has joined it.
 	maxOverdraftAge       = 15 * time.Second
 	overdraftPollInterval = 50 * time.Millisecond
+	// maxWarmChecks is how many rooms one poll may find to be still in Redis.
+	maxWarmChecks = 8
 )
 
 // overdraft lists the rooms that were let into a Redis that had no space for them.
@@ -29,13 +32,13 @@ type overdrawn struct {
 	bytes    int64
 	since    time.Time
 	answered atomic.Bool // before that, the room may still be on its way into Redis
-	isCold   func() bool
+	isCold   func(context.Context) bool
 }
 
 // Overdraw is [Server.Claim] for a request that brings a cold room into Redis, and must succeed however little memory is left.
 // Such rooms may take one reserve beyond the space. Further requests wait until earlier rooms are cold again, or ctx ends.
 // isCold may be called after the request is answered.
-func (s *Server) Overdraw(ctx context.Context, stored int64, saveTime time.Duration, isCold func() bool) (release func(), ok bool) {
+func (s *Server) Overdraw(ctx context.Context, stored int64, saveTime time.Duration, isCold func(context.Context) bool) (release func(), ok bool) {
 	o := &s.overdraft
 	if !o.turn.TryAcquire() {
 		if cost.StandBy(ctx); o.turn.Acquire(ctx) != nil {
@@ -48,7 +51,7 @@ func (s *Server) Overdraw(ctx context.Context, stored int64, saveTime time.Durat
 			return release, true
 		}
 		bytes := stored * int64(max(1, s.h.Nodes())) // the other nodes may admit as much at the same moment
-		if o.shrinkTo(cmp.Or(reserveOf(s.MaxMemory()), unknownReserve) - bytes) {
+		if o.shrinkTo(ctx, cmp.Or(reserveOf(s.MaxMemory()), unknownReserve)-bytes) {
 			r := &overdrawn{bytes: bytes, since: time.Now(), isCold: isCold}
 			o.rooms, o.bytes = append(o.rooms, r), o.bytes+bytes
 			return func() { r.answered.Store(true) }, true
@@ -59,19 +62,21 @@ func (s *Server) Overdraw(ctx context.Context, stored int64, saveTime time.Durat
 	}
 }
 
-// shrinkTo forgets the oldest rooms that no longer count. It reports whether the rest is within limit, or nothing is left.
-func (o *overdraft) shrinkTo(limit int64) bool {
-	for len(o.rooms) > 0 {
-		oldest := o.rooms[0]
-		if time.Since(oldest.since) < maxOverdraftAge {
-			if o.bytes <= limit {
-				return true
+// shrinkTo forgets rooms that no longer count, the oldest first. It reports whether the rest is within limit, or nothing is left.
+func (o *overdraft) shrinkTo(ctx context.Context, limit int64) bool {
+	warm := 0
+	o.rooms = slices.DeleteFunc(o.rooms, func(r *overdrawn) bool {
+		if time.Since(r.since) < maxOverdraftAge {
+			if o.bytes <= limit || warm == maxWarmChecks || !r.answered.Load() {
+				return false
 			}
-			if !oldest.answered.Load() || !oldest.isCold() {
+			if !r.isCold(ctx) {
+				warm++
 				return false
 			}
 		}
-		o.rooms, o.bytes = o.rooms[1:], o.bytes-oldest.bytes
-	}
-	return true
+		o.bytes -= r.bytes
+		return true
+	})
+	return o.bytes <= limit || len(o.rooms) == 0
 }

@@ -1,6 +1,6 @@
 package document
 
-// Handle is the part of a [Document] that applications may use, as room.Document. It is not safe for
+// Handle is the part of a [Document] that the engine's drivers may use. It is not safe for
 // concurrent use; a [Snapshot] of it is.
 type Handle struct {
 	_   [0]func() // handles cannot be compared

@@ -61,6 +61,6 @@
 //  3. Write a check and list it in [checks]. It adds a [Refusal] for each violation, and under [Write.Sanitize] also
 //     replaces the verdict's patches. [Checker.limitEntities] is a short example.
 //  4. Check what [NewRepair] makes of it: a repair deletes every component that is refused whole.
-//  5. Nodes of an earlier release would ignore the setting. So add an edition to the engine's edition.go, and have
-//     the engine's check.go turn the rule on through a field of [Write].
+//  5. Nodes of an earlier release would ignore the setting. So add an edition to package old, and skip the check
+//     where [Write.Old] lacks it.
 package policy

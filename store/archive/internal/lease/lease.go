@@ -204,9 +204,7 @@ func (l *Lease) confirm(ctx context.Context, missed writeMark) error {
 		if err != nil {
 			return err
 		}
-		// A node of release 0.3 drops the term when it takes over.
-		byOldRelease := rec.Term == 0 && (rec.Holder.Token != "" || rec.Holder.Kind == format.KindCluster && known.Holder.Kind == format.KindNode)
-		older := rec.Term < known.Term && !byOldRelease
+		older := rec.Term < known.Term
 		if !older && rec.Token() != known.Token() {
 			return l.handleTakeover(ctx, known, rec)
 		}

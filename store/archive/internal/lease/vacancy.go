@@ -34,7 +34,7 @@ func AwaitVacancy(ctx context.Context, st *objects.Store) error {
 			if time.Since(since) >= successorGrace {
 				return nil
 			}
-		case rec.Term > 0 && time.Since(since) >= probeTimeout: // term 0 means a node of release 0.3, which answers no probes
+		case time.Since(since) >= probeTimeout:
 			missed++
 			if node, err := probeHolder(ctx, st, rec, tag, ""); node != "" || err != nil {
 				since, missed = time.Now(), 0
