@@ -37,6 +37,7 @@ func TestBadSettings(t *testing.T) {
 		{name: "secret is a key", args: []string{"serve"}, env: map[string]string{"WEFT_AUTH_JWT_SECRET": "-----BEGIN PUBLIC KEY-----"}, want: []string{"auth-jwt-secret: ", "PEM"}},
 		{name: "no key file", args: []string{"serve", "--auth-public-key-file", dir + "/none"}, want: []string{"auth-public-key-file: ", dir + "/none", "--auth-public-key-file"}},
 		{name: "key file without key", args: []string{"serve", "--auth-public-key-file", file}, want: []string{"auth-public-key-file: ", "PEM"}},
+		{name: "empty key file", args: []string{"serve", "--auth-public-key-file", clitest.WriteFile(t, "")}, want: []string{"auth-public-key-file: ", "is empty"}},
 		{name: "jwks url", args: []string{"serve", "--auth-jwks-url", "ftp://user:" + clitest.Secret + "@h"}, want: []string{"auth-jwks-url: ", "not an http or https URL"}},
 		{name: "webhook url", args: []string{"serve", "--auth-webhook-url", "h/" + clitest.Secret}, want: []string{"auth-webhook-url: ", "not an http or https URL"}},
 		{name: "webhook header", args: []string{"serve", "--auth-webhook-url", "http://h", "--auth-webhook-headers", "X-A,a b"}, want: []string{"auth-webhook-headers: ", "header"}},

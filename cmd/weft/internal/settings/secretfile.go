@@ -169,7 +169,7 @@ func (o *Server) readFiles(t Table) (problems []error) {
 	})
 	read("auth-public-key-file", o.Auth.publicKeyFile, func(content []byte) error {
 		o.Auth.JWT.PublicKey = content
-		return nil
+		return atLeastOne(Lines(content))
 	})
 	o.GossipKeyFile = read("gossip-key-file", o.files.gossipKeys, func(content []byte) error {
 		o.Cluster.GossipKeys = Lines(content)
