@@ -77,7 +77,7 @@ function savedTasks(chosen: Mode[]): Task[] {
   }
   for (const [name, entry] of Object.entries(table)) {
     if (!files.includes(storyOf(name))) report.verdict(name, `this allowance needs the story ${storyOf(name)}`)
-    if ('limit' in entry) needRow(name, 'docs/reference/published-client.md', 'Limits of the published client', entry.limit)
+    if ('limit' in entry) needRow(name, 'docs/reference/published-client.md', 'The published client', entry.limit)
     if ('fault' in entry) needRow(name, 'docs/reference/resync.md', 'Known faults', entry.fault)
   }
   return files.filter((file) => chosen.includes(parse(file, read(file)).mode)).map((file) => fileTask(file, (Object.keys(table) as Name[]).find((name) => storyOf(name) === file)))
