@@ -91,6 +91,16 @@ export function authorOverrodeLaterCopy({ key, field, actual, expected, returned
   return editorReturned && equal(expected, valueIn(copy.view, key, field))
 }
 
+/** The room has kept an entity's old place, after an offline edit has pinned it to an entity that the room had lost. */
+export function pinnedToLostEntity({ key, unchanged, returned, mode, timeline }: RoomFinding): boolean {
+  const pin = `${idOf(key)}/Pin`
+  if (!mode.roles || !unchanged || !returned || !key.endsWith('/Place')) return false
+  return timeline.moments.some(({ lost, offline, view }) => {
+    const target = offline?.[pin]?.to
+    return !lost && typeof target === 'string' && !Object.keys(view).some((other) => idOf(other) === target)
+  })
+}
+
 /** The room had the component at that moment, but no value for the field. */
 export const lacks = (moment: Moment | undefined, key: string, field: string): boolean => moment?.view[key] !== undefined && field !== '_exists' && !(field in moment.snapshot.state[key])
 

@@ -89,6 +89,10 @@ export const table = {
     limit: 'a page has brought a lost entity back outside its locked layer, and another page returns that saw it inside',
     room: signs.resentLinkToLock,
   },
+  'pinned-to-lost-note': {
+    limit: "a page pins an edited entity to a student's note while offline, the room loses the note and the edit, and both pages return at once",
+    room: signs.pinnedToLostEntity,
+  },
   'cycle-on-return': {
     limit: 'a page reconnects with a lost or refused parent that forms a cycle with the parents in the room',
     cycle: signs.returnedIntoCycle,
