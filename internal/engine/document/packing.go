@@ -1,6 +1,9 @@
 package document
 
-import "sync"
+import (
+	"strings"
+	"sync"
+)
 
 // Most components are never changed while their room is open. The fields of such components share one string for each
 // page, which takes less memory and gives the garbage collector nothing to follow. The first write unpacks a component.
@@ -94,6 +97,16 @@ func PackedPart(c *Component) *Component {
 	space := packBuffers.Get().(*[16 << 10]byte)
 	defer packBuffers.Put(space)
 	return &Component{Key: c.Key, kind: c.kind, size: c.size, packed: packedFields(c.appendPacked(space[:0])), packedLen: uint8(c.Len())}
+}
+
+// Detached returns c, or a copy of it that does not keep the rest of its page in memory.
+func Detached(c *Component) *Component {
+	if c == nil || c.packed == "" {
+		return c
+	}
+	own := *c
+	own.packed = packedFields(strings.Clone(string(c.packed)))
+	return &own
 }
 
 // packBuffers have space for most pages.

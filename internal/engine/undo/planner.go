@@ -73,7 +73,7 @@ func (u *Planner) Size() (doc, earlier int) { return u.doc.Size(), u.size }
 
 // Memory estimates the heap that the planner takes, in bytes.
 func (u *Planner) Memory() int {
-	const perEntity, perComponent, perWrite = 160, 130, 200
+	const perEntity, perComponent, perWrite = 180, 150, 200
 	return u.doc.ResidentMemory() + u.size + perEntity*len(u.entities) + perComponent*len(u.components) + perWrite*u.writes
 }
 
@@ -112,7 +112,9 @@ func (u *Planner) Follow(c *document.Change, selected bool) error {
 	for _, p := range patch.Entries(&m.Document) {
 		t := touches[string(p.Key)]
 		if t == nil {
-			t = &touch{before: u.doc.Live(p.Key)}
+			if t = (&touch{before: u.doc.Live(p.Key)}); p.Exists == wire.Deletes {
+				t.before = document.Detached(t.before) // or each deletion would keep another version of the page
+			}
 			touches[string(p.Key)] = t
 		}
 		t.whole = t.whole || p.Exists != wire.Updates || t.before == nil
