@@ -15,7 +15,7 @@ const (
 	idleShare, idleBytes = 20, 12 << 20
 	// stallTimeout is how long a request waits while no other request returns its memory.
 	stallTimeout = 10 * time.Second
-	// yieldTimeout is how long background work waits for requests.
+	// yieldTimeout is how long work that must not be refused waits for other work.
 	yieldTimeout = 20 * time.Second
 )
 
@@ -42,9 +42,8 @@ type reservations struct {
 
 	mu       sync.Mutex
 	bytes    int64
-	released chan struct{} // closed when bytes falls; nil unless a request waits
 	requests int           // see [Budget.Enter]
-	left     chan struct{} // closed when requests falls to 0
+	ended    chan struct{} // closed when bytes or requests falls; nil unless somebody waits
 }
 
 // Reserve waits until the process has memory for a request that already holds some bytes, and is about to allocate
@@ -106,39 +105,37 @@ func (b *Budget) Enter() (leave func()) {
 	r := &b.reserved
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.requests++; r.requests == 1 {
-		r.left = make(chan struct{})
-	}
+	r.requests++
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.requests--; r.requests == 0 {
-			close(r.left)
-			r.left = nil
-		}
+		r.requests--
+		r.wakeLocked()
 	}
 }
 
-// Yield reserves memory for background work that must not be refused, such as reading a saved room back. If the bytes do
-// not fit, it first waits a while for the requests of [Budget.Enter] to end. The caller must call release.
+// Yield reserves memory for work that must not be refused, such as reading a saved room back. If the bytes do not fit, it
+// first waits a while until no other such work, and no request of [Budget.Enter], is left. The caller must call release.
 func (b *Budget) Yield(ctx context.Context, bytes int) (release func()) {
 	if !b.counts(bytes) {
 		return func() {}
 	}
-	if release, err := b.TryReserve(0, bytes); err == nil {
-		return release
-	}
-	b.reserved.mu.Lock()
-	left := b.reserved.left
-	b.reserved.mu.Unlock()
-	if left != nil {
+	ctx, cancel := context.WithTimeout(ctx, yieldTimeout)
+	defer cancel()
+	for {
+		release, ended := b.reserved.takeAlone(int64(bytes))
+		if release != nil {
+			return release
+		}
+		if release, err := b.TryReserve(0, bytes); err == nil {
+			return release
+		}
 		select {
-		case <-left:
-		case <-time.After(yieldTimeout):
+		case <-ended:
 		case <-ctx.Done():
+			return b.Occupy(bytes)
 		}
 	}
-	return b.Occupy(bytes)
 }
 
 // Occupy is like [Budget.Yield] for work that a request may be waiting for, and does not wait. Later requests wait for it.
@@ -166,24 +163,50 @@ func (b *Budget) take(bytes int, ceiling int64) (release func(), ok bool) {
 	if b.inUse()+r.bytes+n > ceiling {
 		return nil, false
 	}
-	r.bytes += n
+	return r.takeLocked(n), true
+}
+
+// takeAlone reserves bytes if there is no other reservation and no request. Otherwise it returns a channel that is closed
+// when one of those ends.
+func (r *reservations) takeAlone(bytes int64) (release func(), ended <-chan struct{}) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.bytes == 0 && r.requests == 0 {
+		return r.takeLocked(bytes), nil
+	}
+	return nil, r.nextEndLocked()
+}
+
+func (r *reservations) takeLocked(bytes int64) (release func()) {
+	r.bytes += bytes
 	return sync.OnceFunc(func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.bytes -= n
-		if r.released != nil {
-			close(r.released)
-			r.released = nil
-		}
-	}), true
+		r.bytes -= bytes
+		r.wakeLocked()
+	})
 }
 
-// nextRelease returns a channel that is closed when a reservation ends, or nil if there is none.
+// nextRelease returns a channel that is closed when a reservation may have ended, or nil if there is none.
 func (r *reservations) nextRelease() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.bytes > 0 && r.released == nil {
-		r.released = make(chan struct{})
+	if r.bytes == 0 {
+		return nil
 	}
-	return r.released
+	return r.nextEndLocked()
+}
+
+func (r *reservations) nextEndLocked() <-chan struct{} {
+	if r.ended == nil {
+		r.ended = make(chan struct{})
+	}
+	return r.ended
+}
+
+func (r *reservations) wakeLocked() {
+	if r.ended != nil {
+		close(r.ended)
+		r.ended = nil
+	}
 }

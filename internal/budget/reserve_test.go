@@ -94,3 +94,26 @@ func TestBackgroundWorkAndRequestsTakeTurns(t *testing.T) {
 		release()
 	})
 }
+
+func TestWorkThatMustNotBeRefusedRunsOneAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := budget.New(100 * mib)
+		release := b.Yield(t.Context(), 200*mib)
+		granted := make(chan func(), 2)
+		for range 2 {
+			go func() { granted <- b.Yield(t.Context(), 200*mib) }()
+		}
+		for range 2 {
+			if synctest.Wait(); len(granted) > 0 {
+				t.Fatal("work that does not fit runs beside other such work")
+			}
+			release()
+			if synctest.Wait(); len(granted) != 1 {
+				t.Fatalf("%d were granted after the one before them", len(granted))
+			}
+			release = <-granted
+		}
+		b.Yield(t.Context(), 200*mib)() // it goes ahead at last, even if the other never ends
+		release()
+	})
+}

@@ -3,7 +3,6 @@ package driver
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
@@ -58,7 +57,7 @@ func ReserveRestore(ctx context.Context, held int, r request.Restore) error {
 func (h Host) admit(ctx context.Context, room string, r *request.Request) (release func(answered bool), err error) {
 	kind := r.Kind.Unguarded()
 	if cost.Applies(ctx) && (kind == request.AskDelete || kind == request.AskErase) {
-		h.awaitTurnToDelete(ctx, room)
+		cost.Insist(ctx, h.Resident(room)) // its tombstones take up to as much memory as the room
 	}
 	if !cost.Applies(ctx) || !kind.Adds() {
 		return func(bool) {}, nil
@@ -88,15 +87,6 @@ func (h Host) admit(ctx context.Context, room string, r *request.Request) (relea
 		}
 	}
 	return release, err
-}
-
-// awaitTurnToDelete waits a while for other large work, such as reading the same room back. A room's tombstones take up to
-// as much memory as the room. A deletion is never refused, so it goes ahead without a reservation too.
-func (h Host) awaitTurnToDelete(ctx context.Context, room string) {
-	const patience = 10 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	_ = cost.Reserve(ctx, 0, h.Resident(room))
 }
 
 // work is what a request makes a room do.

@@ -50,7 +50,7 @@ type Host struct {
 	Load *overload.Gauge
 	// Memory knows whether the host refuses rooms for lack of memory. It may be nil.
 	Memory *RoomMemory
-	// EvictIdle has the rooms without sessions leave memory soon. It may be nil.
+	// EvictIdle has the rooms without sessions leave memory soon.
 	EvictIdle func()
 	// SaveSoon has the changed rooms saved without waiting for their interval. It does not block, and may be nil.
 	SaveSoon func()

@@ -9,7 +9,6 @@ import (
 )
 
 // DocumentFor reads at least the part of a document that a query needs. An owner in a cluster sends only that part.
-// A single node returns the whole snapshot, which shares the room's memory.
 // q is a *search.Query, whose package must not become a dependency of package room.
 func (h Host) DocumentFor(ctx context.Context, room string, q any) (*document.Snapshot, error) {
 	text, err := json.Marshal(q)

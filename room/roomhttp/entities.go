@@ -128,7 +128,7 @@ func (a *api) find(x *exchange, q *search.Query, at history.Moment) (found []sea
 	switch free = func() {}; {
 	case !at.IsZero():
 		s, free, err = a.documentAt(x, at)
-	case a.driven.Ask != nil:
+	case any(a.driven.Cluster) == any(a.config.Host): // not a wrapper, whose Document may hide something
 		s, err = a.driven.DocumentFor(x.r.Context(), x.room, q)
 	default:
 		s, err = a.config.Host.Document(x.r.Context(), x.room)

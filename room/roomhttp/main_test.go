@@ -59,7 +59,9 @@ func serve(t *testing.T, host room.Host, change ...func(*Config)) *fixture {
 // stub is the base of a host that has only the methods that a test gives it.
 type stub struct{ room.Host }
 
-func (stub) Driver() driver.Host { return driver.Host{} }
+func (stub) Driver() driver.Host {
+	return driver.Host{Resident: func(string) int { return 0 }, EvictIdle: func() {}}
+}
 
 func (x *fixture) create(id string) {
 	x.Helper()

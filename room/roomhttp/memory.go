@@ -28,7 +28,7 @@ func (o *operation) mayLackMemory() bool {
 // beginClaim is [cost.Begin] for a request.
 func (a *api) beginClaim(x *exchange) (_ context.Context, end func()) {
 	const partitionBytes = 12 << 20 // what a cluster's node keeps even when it is idle
-	ctx, end := cost.Begin(x.r.Context(), a.config.Budget, func() int { return a.resident(x.room) })
+	ctx, end := cost.Begin(x.r.Context(), a.config.Budget, func() int { return a.driven.Resident(x.room) })
 	if a.driven.Peers != nil {
 		cost.Hold(ctx, int(min(partitionBytes, a.config.Budget.Limit()/8)))
 	}
@@ -120,14 +120,6 @@ func (a *api) fits(x *exchange, held, size int) error {
 	return &budget.TooLargeError{Limit: b.Limit()}
 }
 
-// resident returns the bytes that a room takes in this process.
-func (a *api) resident(id string) int {
-	if a.driven.Resident == nil {
-		return 0
-	}
-	return a.driven.Resident(id)
-}
-
 // memoryProblem returns the response for a request that does not fit, or nil if err is another error.
 func (a *api) memoryProblem(err error) *Problem {
 	if never, ok := errors.AsType[*budget.TooLargeError](err); ok {
@@ -136,8 +128,6 @@ func (a *api) memoryProblem(err error) *Problem {
 	if !errors.Is(err, budget.ErrShort) {
 		return nil
 	}
-	if a.driven.EvictIdle != nil {
-		a.driven.EvictIdle() // for the caller's next try
-	}
+	a.driven.EvictIdle() // for the caller's next try
 	return problem(http.StatusServiceUnavailable, "%s; try again later", budget.ErrShort)
 }

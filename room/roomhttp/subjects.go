@@ -144,7 +144,7 @@ func (a *api) grantSubject(x *exchange) error {
 		return err
 	}
 	role := givenRole(g.Role)
-	if role != nil && *role != "" && a.driven.Ask != nil && driver.RoleNames(a.driven.Rules) == nil {
+	if role != nil && *role != "" && driver.RoleNames(a.driven.Rules) == nil {
 		return problem(http.StatusBadRequest, "this server has no roles, so the role %q would change nothing; set permissions, or add roles to the rules file", truncate(*role))
 	}
 	return a.moderate(x, room.Measure{Permission: g.Permissions, Role: role}, ttl)

@@ -1,6 +1,7 @@
 package roomhttp
 
 import (
+	"context"
 	"net/http"
 	"testing"
 
@@ -23,4 +24,18 @@ func TestWrappedHostLosesNothing(t *testing.T) {
 			t.Errorf("%s %s: %d with %s", c.method, c.path, a.status, a.body)
 		}
 	}
+}
+
+// censor is a wrapper that shows only one component.
+type censor struct{ room.Host }
+
+func (h censor) Document(ctx context.Context, id string, _ ...string) (*room.Snapshot, error) {
+	return h.Host.Document(ctx, id, "a/text")
+}
+
+func TestEntityQueriesShowOnlyWhatAWrapperShows(t *testing.T) {
+	x := serve(t, censor{startEditor(t).host})
+	x.finds("", "a")
+	x.finds("text=plan", "")
+	x.get("/v1/rooms/r/entities/f").refused(404, "no such entity")
 }

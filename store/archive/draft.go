@@ -76,7 +76,7 @@ func newDraft(was *format.Head, u Update, m mode, changes []room.Change, lost *R
 	if seal {
 		d.Segments = append(d.Segments, format.Segment{Seq: d.Seq, Span: d.Inline})
 	}
-	snap := m != extend || len(d.Snapshots) == 0 || needsSnapshot(changes) || d.snapshotDue(u.Final || d.hasBulk(changes), now)
+	snap := m != extend || len(d.Snapshots) == 0 || needsSnapshot(changes) || d.snapshotDue(u.Final, changes, now)
 	if snap {
 		d.Snapshots = slices.DeleteFunc(d.Snapshots, func(s format.Snapshot) bool { return s.Seq == d.Seq })
 		next := format.Snapshot{Seq: d.Seq, Timestamp: s.Timestamp(), Time: now}
@@ -123,15 +123,12 @@ func needsSnapshot(changes []room.Change) bool {
 	return false
 }
 
-// hasBulk reports whether a change is so large that its replay would take more memory than the room's snapshot.
-func (d *draft) hasBulk(changes []room.Change) bool {
+func (d *draft) snapshotDue(final bool, changes []room.Change, now int64) bool {
 	const parsedPerByte = 4
-	return slices.ContainsFunc(changes, func(c room.Change) bool { return int64(len(c.Patches)) > max(d.Latest().Size/parsedPerByte, minWeight) })
-}
-
-func (d *draft) snapshotDue(wanted bool, now int64) bool {
 	latest := d.Latest()
-	return latest.Seq < d.Seq && (wanted || d.Weight > max(latest.Size, minWeight) ||
+	// The replay of such a change would take more memory than the room's snapshot.
+	isBulk := func(c room.Change) bool { return int64(len(c.Patches)) > max(latest.Size/parsedPerByte, minWeight) }
+	return latest.Seq < d.Seq && (final || d.Weight > max(latest.Size, minWeight) || slices.ContainsFunc(changes, isBulk) ||
 		len(d.SegmentsAfter(latest.Seq)) > rooms.MaxSegmentsBehind || meta.FromClock(now).Sub(meta.FromClock(latest.Time)) >= snapshotInterval)
 }
 
