@@ -71,11 +71,14 @@ func (s Shape) Touch() int {
 	return s.Parsed() + perTouched*s.Keys
 }
 
-// Follow returns what the planner of a revert takes to apply the components as one change, and to record it.
-func (s Shape) Follow() int {
+// Follow returns what the planner of a revert takes to apply the components as one change, and to record it. The
+// planner's document has some keys and bytes.
+func (s Shape) Follow(keys, bytes int) int {
 	const perTouch, perHistory, perDeletion, perWrite = 150, 900, 400, 40
 	histories := perHistory*(s.Keys-s.deletions) + perDeletion*s.deletions + perWrite*s.Fields
-	return max(s.Replay()+perTouch*s.Keys, s.Stored()+histories)
+	// The planner keeps a copy of each component that is touched, and an edit unpacks that too.
+	copies := bytes / max(1, keys) * min(2*s.Keys-s.deletions, 2*keys)
+	return max(s.Replay()+perTouch*s.Keys, s.Stored()+histories+copies)
 }
 
 // Parse returns what it takes to parse a snapshot that Weft has written, whose timestamps are those of its state.

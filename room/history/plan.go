@@ -195,8 +195,8 @@ func (p *planner) applyFirst(ctx context.Context, changes []Change) error {
 		}
 	}
 	p.note(c, authors)
-	if cost.Applies(ctx) && (!p.behind || p.selects(c)) {
-		if err := p.afford(ctx, cost.OfPatches(c.Patches).Follow()); err != nil {
+	if !p.behind || p.selects(c) {
+		if err := p.affordFollow(ctx, c); err != nil {
 			return err
 		}
 	}

@@ -24,12 +24,23 @@ func (p *planner) document(ctx context.Context, o Outline, at Moment, copies int
 	return p.task.document(ctx, o, at, copies)
 }
 
+// affordFollow is [planner.afford] for [undo.Planner.Follow].
+func (p *planner) affordFollow(ctx context.Context, c *Change) error {
+	if !cost.Applies(ctx) {
+		return nil
+	}
+	keys, _ := p.undo.Len()
+	bytes, _ := p.undo.Size()
+	return p.afford(ctx, cost.OfPatches(c.Patches).Follow(keys, bytes))
+}
+
 // affordJump is [planner.afford] for [undo.Planner.Jump], which compares every key of both documents.
 func (p *planner) affordJump(ctx context.Context, to *Snapshot, selected bool) error {
 	const perCompared, perHistory = 480, 300
 	keys, _ := p.undo.Len()
 	keys = max(keys, to.Len())
-	more := perCompared * keys
+	copies, _ := p.undo.Size() // of the components that have changed
+	more := perCompared*keys + copies
 	if selected {
 		more += perHistory * keys
 	}

@@ -1,9 +1,6 @@
 package document
 
-import (
-	"strings"
-	"sync"
-)
+import "sync"
 
 // Most components are never changed while their room is open. The fields of such components share one string for each
 // page, which takes less memory and gives the garbage collector nothing to follow. The first write unpacks a component.
@@ -89,24 +86,25 @@ func (d *Document) packNextPage() {
 	}
 }
 
+// IsPacked reports whether the values of c are parts of one string, which may be that of its page.
+func (c *Component) IsPacked() bool { return c.packed != "" }
+
 // PackedPart returns a part with the fields of c, which is a part too. It takes less memory if it can be packed.
 func PackedPart(c *Component) *Component {
-	if c.packed != "" || !c.isPackable() {
+	if c.packed != "" {
+		return c
+	}
+	return Detached(c)
+}
+
+// Detached returns a packed copy of c, which keeps no page in memory. It returns c if that is nil or cannot be packed.
+func Detached(c *Component) *Component {
+	if c == nil || !c.isPackable() {
 		return c
 	}
 	space := packBuffers.Get().(*[16 << 10]byte)
 	defer packBuffers.Put(space)
 	return &Component{Key: c.Key, kind: c.kind, size: c.size, packed: packedFields(c.appendPacked(space[:0])), packedLen: uint8(c.Len())}
-}
-
-// Detached returns c, or a copy of it that does not keep the rest of its page in memory.
-func Detached(c *Component) *Component {
-	if c == nil || c.packed == "" {
-		return c
-	}
-	own := *c
-	own.packed = packedFields(strings.Clone(string(c.packed)))
-	return &own
 }
 
 // packBuffers have space for most pages.

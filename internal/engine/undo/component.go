@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
@@ -17,11 +18,12 @@ type component struct {
 	existence *write
 	// resumed is like existence, but also has the foreign restores and reverts of the live component, which may have
 	// returned it to an earlier incarnation. It is nil until the first such change.
-	resumed *write
-	base    *document.Component // the values with which the histories begin; nil after [Planner.Shrink]
-	fields  map[string]*write   // only the fields that have changed
-	size    int                 // of the fields' earlier values
-	pin     int64
+	resumed  *write
+	base     *document.Component // the values with which the histories begin; nil after [Planner.Shrink]
+	fields   map[string]*write   // only the fields that have changed
+	size     int                 // of the fields' earlier values
+	overhead int                 // the bytes of base, the map and the copies of values, as far as size does not count them
+	pin      int64
 }
 
 // history returns the latest write to a field.
@@ -49,6 +51,9 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 	if t.after == nil {
 		return
 	}
+	if c.overhead == 0 { // size counts only the base of a component that is deleted
+		u.addOverhead(c, c.base.TextSize())
+	}
 	// A migration writes every field, because the same number may mean something else in another version.
 	fields, version := t.changed, u.valueOf(t.after, patch.VersionName)
 	if t.flips() || slices.Contains(fields, patch.VersionName) {
@@ -68,7 +73,13 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 			u.writes++
 		}
 		if c.fields == nil {
+			const mapBytes = 350
 			c.fields = map[string]*write{}
+			u.addOverhead(c, mapBytes)
+		}
+		if t.after.IsPacked() { // the write would keep its whole page in memory
+			field, w.value, w.version = strings.Clone(field), value.Of(strings.Clone(w.value.Raw())), value.Of(strings.Clone(version.Raw()))
+			u.addOverhead(c, w.value.Len())
 		}
 		w.findBack(u.gone)
 		c.fields[field] = w
@@ -95,6 +106,10 @@ func (u *Planner) recordExistence(c *component, t *touch, by *change) {
 			u.grow(c, document.PerField)
 		}
 	}
+}
+
+func (u *Planner) addOverhead(c *component, bytes int) {
+	c.overhead, u.overhead = c.overhead+bytes, u.overhead+bytes
 }
 
 func (u *Planner) grow(c *component, bytes int) { c.size, u.size = c.size+bytes, u.size+bytes }

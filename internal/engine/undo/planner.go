@@ -27,6 +27,7 @@ type Planner struct {
 	entityFlip, componentFlip *write
 
 	writes        int // how many the histories have, for [Planner.Memory]
+	overhead      int // the sum of [component.overhead]
 	deletedFields int // of the deleted components that size counts
 	widest        int // the most fields that a component has had
 
@@ -74,7 +75,8 @@ func (u *Planner) Size() (doc, earlier int) { return u.doc.Size(), u.size }
 // Memory estimates the heap that the planner takes, in bytes.
 func (u *Planner) Memory() int {
 	const perEntity, perComponent, perWrite = 180, 150, 200
-	return u.doc.ResidentMemory() + u.size + perEntity*len(u.entities) + perComponent*len(u.components) + perWrite*u.writes
+	values := (u.size + u.overhead) * 9 / 8 // the allocator rounds up
+	return u.doc.ResidentMemory() + values + perEntity*len(u.entities) + perComponent*len(u.components) + perWrite*u.writes
 }
 
 // Scratch estimates the bytes that any step takes while it is at one component.
@@ -92,8 +94,8 @@ func (u *Planner) Shrink() {
 	for _, c := range u.components {
 		if !c.entity.shared && !c.existence.isSet() && c.existence.lastEffectiveForeign() == absent {
 			u.grow(c, -c.size)
-			u.writes -= len(c.fields)
-			c.base, c.fields, c.pin = nil, nil, c.existence.first
+			u.writes, u.overhead = u.writes-len(c.fields), u.overhead-c.overhead
+			c.base, c.fields, c.overhead, c.pin = nil, nil, 0, c.existence.first
 		}
 	}
 }
@@ -112,9 +114,7 @@ func (u *Planner) Follow(c *document.Change, selected bool) error {
 	for _, p := range patch.Entries(&m.Document) {
 		t := touches[string(p.Key)]
 		if t == nil {
-			if t = (&touch{before: u.doc.Live(p.Key)}); p.Exists == wire.Deletes {
-				t.before = document.Detached(t.before) // or each deletion would keep another version of the page
-			}
+			t = &touch{before: u.doc.Live(p.Key)}
 			touches[string(p.Key)] = t
 		}
 		t.whole = t.whole || p.Exists != wire.Updates || t.before == nil
@@ -282,7 +282,7 @@ func (u *Planner) noteComponents(e *entity, parts []*touch, by *change) {
 	for _, t := range parts {
 		c := u.components[t.key]
 		if c == nil {
-			if c = (&component{key: t.key, entity: e, existence: absent, base: t.before}); t.before != nil {
+			if c = (&component{key: t.key, entity: e, existence: absent, base: document.Detached(t.before)}); t.before != nil {
 				c.existence = present
 			}
 			u.components[t.key], e.components, u.size = c, append(e.components, c), u.size+len(t.key)

@@ -11,7 +11,7 @@ import (
 
 // editAt returns the change for a line that has a subject of three letters, and then a patch.
 func editAt(timestamp int, line string) *document.Change {
-	return &document.Change{Before: int64(timestamp - 1), Timestamp: int64(timestamp), Kind: document.ChangeEdit, Subject: line[:3], Patches: []byte("[" + line[3:] + "]")}
+	return &document.Change{Before: int64(timestamp - 1), Timestamp: int64(timestamp), Kind: document.ChangeEdit, Subject: strings.Clone(line[:3]), Patches: []byte("[" + line[3:] + "]")}
 }
 
 // room/history has the laws of reverts, on random histories.
