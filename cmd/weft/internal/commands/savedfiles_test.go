@@ -51,14 +51,22 @@ func TestSecretFileIsDecodedBeforeSigning(t *testing.T) {
 		"#" + clitest.Secret:                    {"#" + clitest.Secret, "line 1 begins with #"},
 		"#\n# a b\n\n" + clitest.Secret + " #b": {clitest.Secret + " #b", "line 4 is used as a secret in full"},
 		raw:                                     {raw, "is not text"},
-		"\xff\xfe" + raw + "x":                  {"\xff\xfe" + raw + "x", "is not text"},
+		"\xff\xfe" + raw:                        {"\xff\xfe" + raw, "is not text"},
+		"\xfe\xff" + raw:                        {"\xfe\xff" + raw, "is not text"},
 		"gr\xfcn-" + clitest.Secret:             {"gr\xfcn-" + clitest.Secret, "is not text"},
 		"пароль-пароль-2026":                    {"пароль-пароль-2026", ""},
 		"$2a$10$" + clitest.Secret:              {"$2a$10$" + clitest.Secret, ""},
 		"a${B}" + clitest.Secret:                {"a${B}" + clitest.Secret, ""},
 	}
-	for _, content := range asSaved("# rotated in December, by Zoë\n" + clitest.Secret + "\n") {
-		files[content] = want{clitest.Secret, ""}
+	for text, secret := range map[string]string{
+		"# rotated in December, by Zoë\n" + clitest.Secret + "\n": clitest.Secret,
+		clitest.Secret: clitest.Secret,
+		"# " + strings.Repeat("пароль", 20) + "\n" + clitest.Secret: clitest.Secret,
+		"пароль-пароль-2026\n":                                      "пароль-пароль-2026",
+	} {
+		for _, content := range asSaved(text) {
+			files[content] = want{secret, ""}
+		}
 	}
 	for content, want := range files {
 		code, out, stderr := weft.Run(t, nil, "token", "--room", "r", "--auth-jwt-secret-file", clitest.WriteFile(t, content))
@@ -107,6 +115,7 @@ func TestFileErrorsNameTheirPosition(t *testing.T) {
 		{"auth-jwt-secret-file", "# only a comment, and a long one\n", "only blank lines and comments", cli.ExitSetting},
 		{"auth-jwt-secret-file", "# rotated by Zo\xeb in December\n" + clitest.Secret, "line 1, column 16 (byte 15): this is not UTF-8 text", cli.ExitSetting},
 		{"auth-jwt-secret-file", inUTF16(clitest.Secret+"\n# rotated in December\n", binary.LittleEndian), "this is not UTF-8 text", cli.ExitSetting},
+		{"auth-jwt-secret-file", inUTF16("\ufeff# rotated in December\n", binary.LittleEndian) + clitest.Secret + "\xe9\xd8\xe9\xd8", "this is not UTF-8 text", cli.ExitSetting},
 		{"config", inUTF16("pprof: true\n", binary.LittleEndian), "line 1, column 2 (byte 1): this is not UTF-8 text", cli.ExitSetting},
 		{"webhooks-file", oneHook + "---\n" + oneHook, "the second begins in line 4", cli.ExitSetting},
 		{"webhooks-file", oneHook + "  event: [room.*]\n", `line 3: endpoint 1: unknown field "event"`, cli.ExitSetting},
