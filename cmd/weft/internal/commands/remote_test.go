@@ -124,24 +124,42 @@ func text(t *testing.T, s *room.Snapshot) string {
 	return string(b)
 }
 
-// concurrentEditor edits a room after each read, a set number of times.
+// concurrentEditor edits a room before and after each read, and before each restore, a set number of times.
 type concurrentEditor struct {
 	room.Host
 	times int
 }
 
-func (m *concurrentEditor) Document(ctx context.Context, id string, keys ...string) (*room.Snapshot, error) {
-	s, err := m.Host.Document(ctx, id, keys...)
-	if m.times > 0 && err == nil {
-		m.times--
-		_, err = m.Write(ctx, id, room.Write{Patches: fmt.Appendf(nil, `[{"late%d/B":{"_exists":true}}]`, m.times)})
+func (m *concurrentEditor) edit(ctx context.Context, id string) error {
+	if m.times == 0 {
+		return nil
 	}
-	return s, err
+	m.times--
+	_, err := m.Write(ctx, id, room.Write{Patches: fmt.Appendf(nil, `[{"late%d/B":{"_exists":true}}]`, m.times)})
+	return err
 }
 
-// The room matches the file even if it is edited after the command has read it.
+func (m *concurrentEditor) Document(ctx context.Context, id string, keys ...string) (*room.Snapshot, error) {
+	if err := m.edit(ctx, id); err != nil {
+		return nil, err
+	}
+	s, err := m.Host.Document(ctx, id, keys...)
+	if err != nil {
+		return nil, err
+	}
+	return s, m.edit(ctx, id)
+}
+
+func (m *concurrentEditor) Restore(ctx context.Context, id string, r room.Restore) (room.Restored, error) {
+	if err := m.edit(ctx, id); err != nil {
+		return room.Restored{}, err
+	}
+	return m.Host.Restore(ctx, id, r)
+}
+
+// The room matches the file even if it is edited between all of the command's steps.
 func TestRestoreWhileRoomIsEdited(t *testing.T) {
-	m := &concurrentEditor{times: 1}
+	m := &concurrentEditor{times: 3}
 	rooms, url := serveRooms(t, func(c *roomhttp.Config) { m.Host, c.Host = c.Host, m })
 	s, _ := room.ParseSnapshot([]byte(`{"timestamp":7,"state":{"a/B":{"_exists":true,"x":1,"y":1},"b/B":{"_exists":true}}}`))
 	if _, err := rooms.Create(t.Context(), "r", s); err != nil {
@@ -154,7 +172,7 @@ func TestRestoreWhileRoomIsEdited(t *testing.T) {
 		t.Fatal(err)
 	}
 	contains(t, said, fmt.Sprintf("room r is restored, at timestamp %d\n", got.Timestamp()))
-	contains(t, text(t, got), `"a/B":{"_exists":true,"x":2}`, `"b/B":{"_exists":false}`, `"late0/B":{"_exists":false}`)
+	contains(t, text(t, got), `"a/B":{"_exists":true,"x":2}`, `"b/B":{"_exists":false}`, `"late0/B":{"_exists":false}`, `"late1/B":{"_exists":false}`, `"late2/B":{"_exists":false}`)
 	contains(t, asks(t, url, 0, "restore", "r", "--file", file, "--json"), fmt.Sprintf(`{"timestamp":%d,"created":0,"changed":0,"deleted":0}`, got.Timestamp()))
 	contains(t, asks(t, url, 0, "restore", "new", "--file", file), "room new is created, at timestamp 2\n")
 	contains(t, asks(t, url, 1, "restore", "r", "--file", clitest.WriteFile(t, `{"documentPatches":[]}`)), `there is no member "state"`)
