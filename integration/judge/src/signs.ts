@@ -91,14 +91,17 @@ export function authorOverrodeLaterCopy({ key, field, actual, expected, returned
   return editorReturned && equal(expected, valueIn(copy.view, key, field))
 }
 
-/** The room has kept an entity's old place, after an offline edit has pinned it to an entity that the room had lost. */
-export function pinnedToLostEntity({ key, unchanged, returned, mode, timeline }: RoomFinding): boolean {
-  const pin = `${idOf(key)}/Pin`
-  if (!mode.roles || !unchanged || !returned || !key.endsWith('/Place')) return false
-  return timeline.moments.some(({ lost, offline, view }) => {
-    const target = offline?.[pin]?.to
-    return !lost && typeof target === 'string' && !Object.keys(view).some((other) => idOf(other) === target)
-  })
+/**
+ * The room has not taken an entity's lost place from a student's answer. Another page has just returned with an offline pin of
+ * that entity to the student's lost note, and has not answered yet.
+ */
+export function pinnedToLostNote({ key, field, expected, unchanged, returned, before, timeline: { moments } }: RoomFinding): boolean {
+  if (!returned?.held?.lost || returned.page.role !== 'student' || !unchanged || !key.endsWith('/Place')) return false
+  const { page, held } = returned
+  const isLostNote = (id: unknown) => typeof id === 'string' && held.snapshot.authors?.[id] === page.name && !hasEntity(before.view, id)
+  const pinned = moments.findLast(({ lost, author, offline }) => !lost && author !== page.name && isLostNote(offline?.[`${idOf(key)}/Pin`]?.to))
+  if (!pinned || !equal(expected, valueIn(held.view, key, field))) return false
+  return !moments.slice(pinned.index).some(({ kind, author }) => kind === 'resync' && author === pinned.author)
 }
 
 /** The room had the component at that moment, but no value for the field. */

@@ -91,7 +91,7 @@ export const table = {
   },
   'pinned-to-lost-note': {
     limit: "a page pins an edited entity to a student's note while offline, the room loses the note and the edit, and both pages return at once",
-    room: signs.pinnedToLostEntity,
+    room: signs.pinnedToLostNote,
   },
   'cycle-on-return': {
     limit: 'a page reconnects with a lost or refused parent that forms a cycle with the parents in the room',

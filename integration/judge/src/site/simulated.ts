@@ -42,9 +42,16 @@ class Simulator {
     this.#process.stdin.write(`${commands.join('\n')}\n.\n`)
     return new Promise((resolve, reject) => (this.#waiting = { since: Date.now(), resolve, reject }))
   }
+
+  end(): void {
+    this.#process.stdin.end()
+  }
 }
 
 let simulator: Simulator | undefined
+
+/** Ends the simulator that all sites share, which keeps this process alive. */
+export const endSimulator = (): void => simulator?.end()
 
 /** A folder in memory makes the node's syncs cost nothing. */
 const temporary = fs.existsSync('/dev/shm') ? '/dev/shm' : os.tmpdir()
