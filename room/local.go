@@ -51,6 +51,7 @@ func (m *Manager) doRequest(ctx context.Context, id string, r *request.Request) 
 		if err != nil {
 			return nil, &NotAsked{err}
 		}
+		driver.AdmitDeletion(ctx, r, id, m.resident)
 		if a := room.doRequest(r); a != nil {
 			a.Info.ID = id
 			if err := room.awaitDurable(ctx, r, a); err != nil {

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
@@ -195,7 +194,9 @@ const (
 func (s *saver) save(ctx context.Context, slots *flow.Limit, when occasion) error {
 	r, leaving := s.room, when == whenLeaving
 	r.mu.Lock()
-	has, size, changes := s.upToDateLocked() && !leaving, r.state.Document().Size(), s.behind.Changes.Bytes()
+	d := engine.DocumentOf(r.state)
+	has, size, changes := s.upToDateLocked() && !leaving, d.Size(), s.behind.Changes.Bytes()
+	readBack := size + d.Memory() + d.ResidentMemory() // the stored snapshot as text, parsed, and with the later changes
 	r.mu.Unlock()
 	if has {
 		return nil
@@ -207,7 +208,7 @@ func (s *saver) save(ctx context.Context, slots *flow.Limit, when occasion) erro
 	defer slots.Release(job)
 	switch texts := size + 2*changes; { // the snapshot's JSON, and the changes before and after compression
 	case leaving:
-		defer r.config.Budget.Yield(ctx, budget.LoadedSize(size, r.config.Limits.MaxDocumentBytes))()
+		defer r.config.Budget.Yield(ctx, readBack)()
 	case when == whenDue && r.hasLastingLog(): // a later save loses nothing
 		defer r.config.Budget.Yield(ctx, texts)()
 	default:

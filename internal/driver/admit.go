@@ -56,9 +56,6 @@ func ReserveRestore(ctx context.Context, held int, r request.Restore) error {
 // release, with whether the room has answered.
 func (h Host) admit(ctx context.Context, room string, r *request.Request) (release func(answered bool), err error) {
 	kind := r.Kind.Unguarded()
-	if cost.Applies(ctx) && (kind == request.AskDelete || kind == request.AskErase) {
-		cost.Insist(ctx, h.Resident(room)) // its tombstones take up to as much memory as the room
-	}
 	if !cost.Applies(ctx) || !kind.Adds() {
 		return func(bool) {}, nil
 	}
@@ -87,6 +84,14 @@ func (h Host) admit(ctx context.Context, room string, r *request.Request) (relea
 		}
 	}
 	return release, err
+}
+
+// AdmitDeletion waits for the memory of an API request's tombstones, if it deletes a room that is in this process. They take
+// up to as much as the room. A deletion is never refused.
+func AdmitDeletion(ctx context.Context, r *request.Request, room string, resident func(room string) int) {
+	if kind := r.Kind.Unguarded(); cost.Applies(ctx) && (kind == request.AskDelete || kind == request.AskErase) {
+		cost.Insist(ctx, resident(room))
+	}
 }
 
 // work is what a request makes a room do.

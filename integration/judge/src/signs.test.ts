@@ -44,13 +44,16 @@ void test('pinned-to-lost-note covers its story, but only the lost edit', async 
 })
 
 const ending = (lines: string) => pinned.replace(/12\. .*/, lines)
+void test('pinned-to-lost-note covers a student who returns later', async () => {
+  assert(pinnedToLostNote(await lossOfEdit(ending('12. Max connects\n13. Sam connects'))))
+})
+
 const others: Record<string, [story: string, page?: string]> = {
   "the note is a teacher's": [pinned.replaceAll('Sam', 'Tess'), 'Tess'],
   "the note is another student's": [pinned.replace('8. Sam,', '8. Sam, Sue,').replace('12. Sam,', '12. Sue,'), 'Sue'],
   'the note is not lost': [pinned.replace(/3\. (.*)\n4\. (.*)\n5\. .*/, '3. $2\n4. Sam, Max connect at the same time\n5. $1').replace(/8\. .*\n/, '')],
   'the pin names another entity': [pinned.replace('{"to":"e50"}', '{"to":"title"}')],
   'the student returns earlier': [ending('12. Sam connects\n13. Max connects')],
-  'the student returns later': [ending('12. Max connects\n13. Sam connects')],
 }
 for (const [name, [text, page]] of Object.entries(others)) {
   void test(`pinned-to-lost-note covers nothing if ${name}`, async () => assert(!pinnedToLostNote(await lossOfEdit(text, page))))

@@ -92,16 +92,15 @@ export function authorOverrodeLaterCopy({ key, field, actual, expected, returned
 }
 
 /**
- * The room has not taken an entity's lost place from a student's answer. Another page has just returned with an offline pin of
- * that entity to the student's lost note, and has not answered yet.
+ * The room has not taken an entity's lost place from a student's answer. Another page has returned with an offline pin of
+ * that entity to the student's lost note.
  */
 export function pinnedToLostNote({ key, field, expected, unchanged, returned, before, timeline: { moments } }: RoomFinding): boolean {
   if (!returned?.held?.lost || returned.page.role !== 'student' || !unchanged || !key.endsWith('/Place')) return false
   const { page, held } = returned
   const isLostNote = (id: unknown) => typeof id === 'string' && held.snapshot.authors?.[id] === page.name && !hasEntity(before.view, id)
   const pinned = moments.findLast(({ lost, author, offline }) => !lost && author !== page.name && isLostNote(offline?.[`${idOf(key)}/Pin`]?.to))
-  if (!pinned || !equal(expected, valueIn(held.view, key, field))) return false
-  return !moments.slice(pinned.index).some(({ kind, author }) => kind === 'resync' && author === pinned.author)
+  return pinned !== undefined && equal(expected, valueIn(held.view, key, field))
 }
 
 /** The room had the component at that moment, but no value for the field. */

@@ -90,7 +90,7 @@ export const table = {
     room: signs.resentLinkToLock,
   },
   'pinned-to-lost-note': {
-    limit: "a page pins an edited entity to a student's note while offline, the room loses the note and the edit, and both pages return at once",
+    limit: "a page pins an edited entity to a student's note while offline, the room loses the note and the edit, and the student does not return first",
     room: signs.pinnedToLostNote,
   },
   'cycle-on-return': {
