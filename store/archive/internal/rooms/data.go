@@ -135,9 +135,9 @@ func (st *Store) ReadDocument(ctx context.Context, id string, h *format.Head) (*
 		if err := reserveReplay(ctx, doc, changes[len(changes)-behind:]); err != nil {
 			return nil, err
 		}
-		if doc, err = doc.Replay(changes[len(changes)-behind:]); err != nil { // err is dropped because it may quote the changes
-			doc = nil
-		}
+		base := doc
+		doc = nil                                           // so that the pages which the replay replaces are freed
+		doc, _ = base.Replay(changes[len(changes)-behind:]) // the error may quote the changes, and Complete reports another
 	}
 	return st.Complete(id, h, doc)
 }
