@@ -51,8 +51,7 @@ func TestSecretFileIsDecodedBeforeSigning(t *testing.T) {
 		"#" + clitest.Secret:                    {"#" + clitest.Secret, "line 1 begins with #"},
 		"#\n# a b\n\n" + clitest.Secret + " #b": {clitest.Secret + " #b", "line 4 is used as a secret in full"},
 		raw:                                     {raw, "is not text"},
-		"\xff\xfe" + raw:                        {"\xff\xfe" + raw, "is not text"},
-		"\xfe\xff" + raw:                        {"\xfe\xff" + raw, "is not text"},
+		"\xff\xfe\x00\xd8" + raw:                {"\xff\xfe\x00\xd8" + raw, "is not text"}, // a mark, and half a surrogate pair
 		"gr\xfcn-" + clitest.Secret:             {"gr\xfcn-" + clitest.Secret, "is not text"},
 		"пароль-пароль-2026":                    {"пароль-пароль-2026", ""},
 		"$2a$10$" + clitest.Secret:              {"$2a$10$" + clitest.Secret, ""},
@@ -62,6 +61,7 @@ func TestSecretFileIsDecodedBeforeSigning(t *testing.T) {
 		"# rotated in December, by Zoë\n" + clitest.Secret + "\n": clitest.Secret,
 		clitest.Secret: clitest.Secret,
 		"# " + strings.Repeat("пароль", 20) + "\n" + clitest.Secret: clitest.Secret,
+		"пароль-пароль-2026":                                        "пароль-пароль-2026", // the mark alone decides
 		"пароль-пароль-2026\n":                                      "пароль-пароль-2026",
 	} {
 		for _, content := range asSaved(text) {

@@ -6,7 +6,6 @@ import (
 	"iter"
 	"regexp"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/weftsync/weft/internal/usertext"
@@ -50,26 +49,14 @@ var commentLine = regexp.MustCompile(`(?m)^[\x00\t ]*#.* |\A\x{FFFD}{2}\x00?#\x0
 // It refuses such a file if it has a comment beside other lines, since that comment would become a secret.
 func decodeSigningSecrets(data []byte) ([]byte, error) {
 	text, err := decode(data)
-	if err == nil && (usertext.IsText(data) || isWritten(text)) {
+	if err == nil {
 		return text, nil
 	}
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
-	if err != nil && commentLine.Match(data) && len(Lines(data)) > 1 {
+	if commentLine.Match(data) && len(Lines(data)) > 1 {
 		return nil, err
 	}
 	return data, nil
-}
-
-// isWritten reports whether decoded text has a line feed, or is mostly Latin-1. Random bytes that
-// begin with a byte order mark often decode too, but to characters from all over Unicode.
-func isWritten(text []byte) bool {
-	latin := 0
-	for _, r := range string(text) {
-		if r <= unicode.MaxLatin1 {
-			latin++
-		}
-	}
-	return bytes.ContainsRune(text, '\n') || 2*latin > utf8.RuneCount(text)
 }
 
 // checkLines refuses a file of secrets that has a placeholder, and warns of lines that may not be
