@@ -64,7 +64,6 @@ func (n *Node) request(ctx context.Context, id string, q *request.Request) (*req
 			return a, err
 		}
 	}
-	driver.AdmitDeletion(ctx, q, id, n.resident)
 	a, err := sendRequest(ctx, func() *edge.Edge { return n.current.Load().edge }, id, q)
 	if errors.Is(err, errNotAnswered) && errors.As(err, new(*room.NotAsked)) {
 		return nil, cmp.Or(n.damageError(ctx, id), err)

@@ -51,8 +51,9 @@ func (m *Manager) doRequest(ctx context.Context, id string, r *request.Request) 
 		if err != nil {
 			return nil, &NotAsked{err}
 		}
-		driver.AdmitDeletion(ctx, r, id, m.resident)
-		if a := room.doRequest(r); a != nil {
+		release := m.awaitMemoryToDelete(ctx, id, r)
+		a := room.doRequest(r)
+		if release(); a != nil {
 			a.Info.ID = id
 			if err := room.awaitDurable(ctx, r, a); err != nil {
 				return nil, err

@@ -168,7 +168,7 @@ func (s *saver) due() {
 	if closed {
 		return
 	}
-	_ = s.save(r.manager.ctx, r.manager.savers, whenDue) // errors are logged and retried
+	_ = s.save(r.manager.ctx, r.manager.savers, false) // errors are logged and retried
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.queued = false
@@ -181,18 +181,10 @@ func (s *saver) upToDateLocked() bool {
 	return !unsaved
 }
 
-// occasion says why a room is saved.
-type occasion int
-
-const (
-	whenDue     occasion = iota // nobody waits for it
-	whenAsked                   // a caller waits
-	whenLeaving                 // it is leaving memory, so an archive is called even without changes, and reads it back
-)
-
-// save saves the room if it has changed since the last save. slots limits concurrent saves.
-func (s *saver) save(ctx context.Context, slots *flow.Limit, when occasion) error {
-	r, leaving := s.room, when == whenLeaving
+// save saves the room if it has changed since the last save. slots limits concurrent saves. If the room is leaving
+// memory, an archive is called even without changes, and reads it back.
+func (s *saver) save(ctx context.Context, slots *flow.Limit, leaving bool) error {
+	r := s.room
 	r.mu.Lock()
 	d := engine.DocumentOf(r.state)
 	has, size, changes := s.upToDateLocked() && !leaving, d.Size(), s.behind.Changes.Bytes()
@@ -201,18 +193,16 @@ func (s *saver) save(ctx context.Context, slots *flow.Limit, when occasion) erro
 	if has {
 		return nil
 	}
+	if leaving { // nothing is lost while this waits, and it must not hold a slot meanwhile
+		defer r.config.Budget.Yield(ctx, readBack)()
+	}
 	job := saveJob(r.id, size)
 	if err := slots.Acquire(ctx, job); err != nil {
 		return err
 	}
 	defer slots.Release(job)
-	switch texts := size + 2*changes; { // the snapshot's JSON, and the changes before and after compression
-	case leaving:
-		defer r.config.Budget.Yield(ctx, readBack)()
-	case when == whenDue && r.hasLastingLog(): // a later save loses nothing
-		defer r.config.Budget.Yield(ctx, texts)()
-	default:
-		defer r.config.Budget.Occupy(texts)()
+	if !leaving {
+		defer r.config.Budget.Occupy(size + 2*changes)() // the snapshot's JSON, and the changes before and after compression
 	}
 	if err := s.busy.Acquire(ctx); err != nil {
 		return err
@@ -337,7 +327,7 @@ func (s *saver) failed(now *UnsavedRoom, took time.Duration) (closed bool) {
 // Flush saves the room now if it has changed. If it returns nil, every change acknowledged before
 // the call is saved.
 func (r *Room) Flush(ctx context.Context) error {
-	if err := r.saver.save(ctx, r.manager.flushers, whenAsked); err != nil {
+	if err := r.saver.save(ctx, r.manager.flushers, false); err != nil {
 		return fmt.Errorf("save room %q: %w", r.id, err)
 	}
 	return nil
@@ -349,7 +339,7 @@ func (r *Room) readBack(ctx context.Context) error {
 	if !r.saver.archived {
 		return nil
 	}
-	if err := r.saver.save(ctx, r.manager.flushers, whenLeaving); err != nil {
+	if err := r.saver.save(ctx, r.manager.flushers, true); err != nil {
 		return fmt.Errorf("compare room %q with the archive: %w", r.id, err)
 	}
 	return nil

@@ -97,14 +97,6 @@ func Reserve(ctx context.Context, held, more int) error {
 	return err
 }
 
-// Insist is like [Reserve] for a step that must not be refused; see [budget.Budget.Yield].
-func Insist(ctx context.Context, more int) {
-	if c := claimOf(ctx); c != nil && more > Small {
-		c.standBy()
-		c.replace(c.budget.Yield(ctx, more))
-	}
-}
-
 // ReserveParse is [Reserve] for parsing a snapshot that Weft has written.
 func ReserveParse(ctx context.Context, text []byte) error {
 	if !Applies(ctx) {

@@ -74,10 +74,10 @@ func (s Shape) Touch() int {
 // Follow returns what the planner of a revert takes to apply the components as one change, and to record it. The
 // planner's document has some keys and bytes.
 func (s Shape) Follow(keys, bytes int) int {
-	const perTouch, perHistory, perDeletion, perWrite = 150, 900, 400, 40
+	const perTouch, perHistory, perDeletion, perWrite = 150, 900, 270, 40
 	histories := perHistory*(s.Keys-s.deletions) + perDeletion*s.deletions + perWrite*s.Fields
-	// The planner keeps a copy of each component that is touched, and an edit unpacks that too.
-	copies := bytes / max(1, keys) * min(2*s.Keys-s.deletions, 2*keys)
+	// The planner keeps a copy of each packed component that is touched, and an edit unpacks that too.
+	copies := min(bytes/max(1, keys), maxPackedBytes) * min(2*s.Keys-s.deletions, 2*keys)
 	return max(s.Replay()+perTouch*s.Keys, s.Stored()+histories+copies)
 }
 

@@ -86,14 +86,6 @@ func (h Host) admit(ctx context.Context, room string, r *request.Request) (relea
 	return release, err
 }
 
-// AdmitDeletion waits for the memory of an API request's tombstones, if it deletes a room that is in this process. They take
-// up to as much as the room. A deletion is never refused.
-func AdmitDeletion(ctx context.Context, r *request.Request, room string, resident func(room string) int) {
-	if kind := r.Kind.Unguarded(); cost.Applies(ctx) && (kind == request.AskDelete || kind == request.AskErase) {
-		cost.Insist(ctx, resident(room))
-	}
-}
-
 // work is what a request makes a room do.
 type work struct {
 	kind     request.Kind

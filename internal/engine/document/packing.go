@@ -89,6 +89,14 @@ func (d *Document) packNextPage() {
 // IsPacked reports whether the values of c are parts of one string, which may be that of its page.
 func (c *Component) IsPacked() bool { return c.packed != "" }
 
+// ResidentMemory estimates the heap that the component takes without its key, in bytes.
+func (c *Component) ResidentMemory() int {
+	if c.packed == "" {
+		return c.memory()
+	}
+	return componentMemory + len(c.packed)
+}
+
 // PackedPart returns a part with the fields of c, which is a part too. It takes less memory if it can be packed.
 func PackedPart(c *Component) *Component {
 	if c.packed != "" {

@@ -18,12 +18,12 @@ type component struct {
 	existence *write
 	// resumed is like existence, but also has the foreign restores and reverts of the live component, which may have
 	// returned it to an earlier incarnation. It is nil until the first such change.
-	resumed  *write
-	base     *document.Component // the values with which the histories begin; nil after [Planner.Shrink]
-	fields   map[string]*write   // only the fields that have changed
-	size     int                 // of the fields' earlier values
-	overhead int                 // the bytes of base, the map and the copies of values, as far as size does not count them
-	pin      int64
+	resumed *write
+	base    *document.Component // the values with which the histories begin; nil after [Planner.Shrink]
+	fields  map[string]*write   // only the fields that have changed
+	size    int                 // of the fields' earlier values
+	memory  int                 // of base, the map and the values of the writes
+	pin     int64
 }
 
 // history returns the latest write to a field.
@@ -51,9 +51,6 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 	if t.after == nil {
 		return
 	}
-	if c.overhead == 0 { // size counts only the base of a component that is deleted
-		u.addOverhead(c, c.base.TextSize())
-	}
 	// A migration writes every field, because the same number may mean something else in another version.
 	fields, version := t.changed, u.valueOf(t.after, patch.VersionName)
 	if t.flips() || slices.Contains(fields, patch.VersionName) {
@@ -68,6 +65,7 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 		}
 		if by.continues(top.by) && top.first > c.entity.sealed {
 			w.first, w.previous = top.first, top.previous
+			u.keep(c, -top.value.Len())
 		} else {
 			u.grow(c, document.PerField+top.value.Len())
 			u.writes++
@@ -75,12 +73,12 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 		if c.fields == nil {
 			const mapBytes = 350
 			c.fields = map[string]*write{}
-			u.addOverhead(c, mapBytes)
+			u.keep(c, mapBytes)
 		}
 		if t.after.IsPacked() { // the write would keep its whole page in memory
 			field, w.value, w.version = strings.Clone(field), value.Of(strings.Clone(w.value.Raw())), value.Of(strings.Clone(version.Raw()))
-			u.addOverhead(c, w.value.Len())
 		}
+		u.keep(c, w.value.Len())
 		w.findBack(u.gone)
 		c.fields[field] = w
 	}
@@ -89,8 +87,9 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 func (u *Planner) recordExistence(c *component, t *touch, by *change) {
 	w := u.flip(&u.componentFlip, c.existence, by, t.after != nil, by.undoes() || c.existence.first > u.floor)
 	c.existence, u.size = w, u.size+document.PerField
-	if c.base == nil {
+	if c.base == nil && t.after != nil {
 		c.base = t.after
+		u.keep(c, c.base.ResidentMemory())
 	}
 	if t.after != nil {
 		return
@@ -108,9 +107,7 @@ func (u *Planner) recordExistence(c *component, t *touch, by *change) {
 	}
 }
 
-func (u *Planner) addOverhead(c *component, bytes int) {
-	c.overhead, u.overhead = c.overhead+bytes, u.overhead+bytes
-}
+func (u *Planner) keep(c *component, bytes int) { c.memory, u.memory = c.memory+bytes, u.memory+bytes }
 
 func (u *Planner) grow(c *component, bytes int) { c.size, u.size = c.size+bytes, u.size+bytes }
 

@@ -27,7 +27,7 @@ type Planner struct {
 	entityFlip, componentFlip *write
 
 	writes        int // how many the histories have, for [Planner.Memory]
-	overhead      int // the sum of [component.overhead]
+	memory        int // the sum of [component.memory]
 	deletedFields int // of the deleted components that size counts
 	widest        int // the most fields that a component has had
 
@@ -75,7 +75,7 @@ func (u *Planner) Size() (doc, earlier int) { return u.doc.Size(), u.size }
 // Memory estimates the heap that the planner takes, in bytes.
 func (u *Planner) Memory() int {
 	const perEntity, perComponent, perWrite = 180, 150, 200
-	values := (u.size + u.overhead) * 9 / 8 // the allocator rounds up
+	values := u.memory * 9 / 8 // the allocator rounds up
 	return u.doc.ResidentMemory() + values + perEntity*len(u.entities) + perComponent*len(u.components) + perWrite*u.writes
 }
 
@@ -94,8 +94,8 @@ func (u *Planner) Shrink() {
 	for _, c := range u.components {
 		if !c.entity.shared && !c.existence.isSet() && c.existence.lastEffectiveForeign() == absent {
 			u.grow(c, -c.size)
-			u.writes, u.overhead = u.writes-len(c.fields), u.overhead-c.overhead
-			c.base, c.fields, c.overhead, c.pin = nil, nil, 0, c.existence.first
+			u.writes, u.memory = u.writes-len(c.fields), u.memory-c.memory
+			c.base, c.fields, c.memory, c.pin = nil, nil, 0, c.existence.first
 		}
 	}
 }
@@ -282,8 +282,9 @@ func (u *Planner) noteComponents(e *entity, parts []*touch, by *change) {
 	for _, t := range parts {
 		c := u.components[t.key]
 		if c == nil {
-			if c = (&component{key: t.key, entity: e, existence: absent, base: document.Detached(t.before)}); t.before != nil {
-				c.existence = present
+			if c = (&component{key: t.key, entity: e, existence: absent}); t.before != nil {
+				c.existence, c.base = present, document.Detached(t.before) // or it would keep an old version of its page
+				u.keep(c, c.base.ResidentMemory())
 			}
 			u.components[t.key], e.components, u.size = c, append(e.components, c), u.size+len(t.key)
 		}
