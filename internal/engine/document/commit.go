@@ -67,7 +67,7 @@ func (d *Document) Apply(l *wire.List, timestamp int64) bool {
 // apply applies one patch and stamps its fields with timestamp. It stops and returns false at a
 // delta that [Component.set] rejects, in which case the document must be rolled back.
 func (d *Document) apply(entries wire.ComponentPatches, timestamp int64) bool {
-	isBulk, deletes := len(entries) >= bulkEntries && !d.presence, false
+	isBulk, flips := len(entries) >= bulkEntries && !d.presence, false
 	for i := range entries {
 		p := &entries[i]
 		at, known := d.index[string(p.Key)]
@@ -88,25 +88,29 @@ func (d *Document) apply(entries wire.ComponentPatches, timestamp int64) bool {
 		if !known {
 			at = uint32(d.Len())
 		}
-		if isBulk && (p.Exists != wire.Updates || !d.mayRepeat) {
+		revives := was == tombstone && p.Exists != wire.Deletes
+		if isBulk && !revives && (p.Exists != wire.Updates || !d.mayRepeat) {
 			d.packBeforeWrite(at)
 		}
 		c := d.writable(at, known, p.Key, timestamp)
 		if p.Exists == wire.Deletes {
 			c.delete(d, p.Fields, timestamp)
-			deletes = true
+			flips = true
 			continue
 		}
 		if was != live {
 			c.dropValues(d)
 			c.dropUnwritten(d)
-			c.kind = live
+			c.kind, flips = live, true
 		}
 		if !c.merge(d, p.Fields, timestamp) {
 			return false
 		}
+		if isBulk && revives { // these come in any order, so their pages are complete only at the end
+			c.pack()
+		}
 	}
-	if isBulk && deletes {
+	if isBulk && flips {
 		d.packPagesOf(timestamp)
 	}
 	return true

@@ -172,6 +172,9 @@ func TestABulkEditLeavesMostComponentsPacked(t *testing.T) {
 	if commit(`{"_exists":false}`, true); countPacked(d) != bulkEntries {
 		t.Errorf("%d tombstones are packed, want all", countPacked(d))
 	}
+	if commit(`{"_exists":true,"x":5}`, true); countPacked(d) != bulkEntries {
+		t.Errorf("%d components are packed after they came back, want all", countPacked(d))
+	}
 }
 
 func TestARolledBackPasteLeavesNoTrace(t *testing.T) {

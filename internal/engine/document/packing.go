@@ -68,6 +68,7 @@ func (d *Document) packBeforeWrite(at uint32) {
 }
 
 // packPagesOf packs the pages that were changed at a timestamp, which frees the text of what the change has deleted.
+// After a restore or a revert, the document takes as little as after a load.
 func (d *Document) packPagesOf(timestamp int64) {
 	for i, p := range d.pages {
 		if p.latest == timestamp {
@@ -110,9 +111,18 @@ func Detached(c *Component) *Component {
 	if c == nil || !c.isPackable() {
 		return c
 	}
-	space := packBuffers.Get().(*[16 << 10]byte)
-	defer packBuffers.Put(space)
-	return &Component{Key: c.Key, kind: c.kind, size: c.size, packed: packedFields(c.appendPacked(space[:0])), packedLen: uint8(c.Len())}
+	own := *c
+	own.pack()
+	return &own
+}
+
+// pack gives the fields of c a string of their own, if they can be packed. Nothing else may share c.
+func (c *Component) pack() {
+	if c.isPackable() {
+		space := packBuffers.Get().(*[16 << 10]byte)
+		defer packBuffers.Put(space)
+		c.packed, c.packedLen, c.fields = packedFields(c.appendPacked(space[:0])), uint8(c.Len()), nil
+	}
 }
 
 // packBuffers have space for most pages.
