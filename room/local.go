@@ -51,7 +51,7 @@ func (m *Manager) doRequest(ctx context.Context, id string, r *request.Request) 
 		if err != nil {
 			return nil, &NotAsked{err}
 		}
-		release := m.awaitMemoryToDelete(ctx, id, r)
+		release := m.reserveTombstones(id, r)
 		a := room.doRequest(r)
 		if release(); a != nil {
 			a.Info.ID = id

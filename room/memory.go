@@ -149,13 +149,13 @@ func reserveWork(ctx context.Context, _ string, q *request.Request, work int) (r
 	return func(bool) {}, cost.Reserve(ctx, cap(q.Text), work)
 }
 
-// awaitMemoryToDelete reserves the memory for a loaded room's tombstones, if a request deletes the room. They take up to
-// as much as the room. A deletion is never refused.
-func (m *Manager) awaitMemoryToDelete(ctx context.Context, id string, q *request.Request) (release func()) {
+// reserveTombstones makes other large work wait if a request deletes a loaded room, whose tombstones take up to as much
+// memory as the room. The deletion itself neither waits nor is refused.
+func (m *Manager) reserveTombstones(id string, q *request.Request) (release func()) {
 	if kind := q.Kind.Unguarded(); kind != request.AskDelete && kind != request.AskErase {
 		return func() {}
 	}
-	return m.config.Budget.Yield(ctx, m.resident(id))
+	return m.config.Budget.Occupy(m.resident(id))
 }
 
 // resident implements [driver.Host.Resident].

@@ -193,15 +193,17 @@ func (s *saver) save(ctx context.Context, slots *flow.Limit, leaving bool) error
 	if has {
 		return nil
 	}
-	if leaving { // nothing is lost while this waits, and it must not hold a slot meanwhile
-		defer r.config.Budget.Yield(ctx, readBack)()
-	}
 	job := saveJob(r.id, size)
+	if leaving { // if it may wait for memory, it must not take the last slot
+		job = saveJob(r.id, readBack)
+	}
 	if err := slots.Acquire(ctx, job); err != nil {
 		return err
 	}
 	defer slots.Release(job)
-	if !leaving {
+	if leaving {
+		defer r.config.Budget.Yield(ctx, readBack)()
+	} else { // it must not wait, or the history might get a gap
 		defer r.config.Budget.Occupy(size + 2*changes)() // the snapshot's JSON, and the changes before and after compression
 	}
 	if err := s.busy.Acquire(ctx); err != nil {

@@ -3,8 +3,6 @@ package roomhttp
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -55,26 +53,11 @@ func besideLargeWork(t *testing.T, rooms map[string]int, test func(t *testing.T,
 	})
 }
 
-func TestDeletionOfLargeRoomWaitsForOtherLargeWork(t *testing.T) {
-	besideLargeWork(t, map[string]int{"large": 20_000, "small": 10}, func(t *testing.T, m *room.Manager, end func()) {
-		api, err := New(Config{Host: m})
-		mustSucceed(t, err)
-		deleted := make(chan string, 2)
-		for _, id := range []string{"large", "small"} {
-			go func() {
-				w := httptest.NewRecorder()
-				api.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodDelete, "http://localhost/v1/rooms/"+id, nil))
-				deleted <- fmt.Sprint(id, " ", w.Code)
-			}()
-		}
-		time.Sleep(time.Second) // virtual
-		if synctest.Wait(); len(deleted) != 1 || <-deleted != "small 204" {
-			t.Error("only the small room should be deleted so far")
-		}
-		end()
-		if got := <-deleted; got != "large 204" {
-			t.Error(got)
-		}
+func TestDeletionOfLargeRoomWaitsForNoOtherWork(t *testing.T) {
+	besideLargeWork(t, map[string]int{"large": 20_000}, func(t *testing.T, m *room.Manager, _ func()) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // virtual
+		defer cancel()
+		mustSucceed(t, m.Erase(ctx, "large", 0, room.Guard{}))
 	})
 }
 
