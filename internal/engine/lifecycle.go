@@ -50,6 +50,7 @@ func (c *call) create() {
 			return
 		}
 	}
+	c.room.views.NoteStored()
 	record.Created, record.Deleted = d.Timestamp() == 0, 0
 	if d.SetRecord(record); c.limits.hasRoles() { // see old.go
 		resync.Distrust(d, c.now)

@@ -22,14 +22,29 @@ func (r *Room) noteSentWhole(key string) {
 	}
 }
 
-// setReturning notes whether a client has a diff that it may have yet to show. Any component in the diff may be whole.
-func (v *View) setReturning(returning bool) {
-	if v.returning {
-		v.room.returning--
-	}
-	if v.returning = returning; returning {
-		v.room.returning++
-	}
+// arrival says what a client may have had before a diff that it may have yet to show. Any component in a diff may be whole.
+type arrival int
+
+const (
+	settled   arrival = iota // there is no such diff
+	visiting                 // at most the app's initialState
+	returning                // a state of the room
+	arrivals
+)
+
+func (v *View) setArrival(a arrival) {
+	v.room.arriving[v.arrival]--
+	v.room.arriving[a]++
+	v.arrival = a
+}
+
+// NoteStored notes that the document has just been loaded or imported. Any part of it may be in the app's initialState.
+// What clients create later is not, so its deletion is sent once, as by the published server.
+func (r *Room) NoteStored() { r.storedUpto = r.doc.Timestamp() }
+
+// mayArriveAgain reports whether a client may have a component, and a diff with it that it has yet to show.
+func (r *Room) mayArriveAgain(c *document.Component) bool {
+	return r.arriving[returning] > 0 || r.arriving[visiting] > 0 && r.doc.WrittenAt(c, []byte(patch.ExistsName)) <= r.storedUpto
 }
 
 // findRedeleted notes the components that a write sends whole to clients that may have them, and finds the deletions to
@@ -44,7 +59,7 @@ func (r *Room) findRedeleted(w *patch.Write) {
 		}
 		c := r.doc.Live(p.Key)
 		switch shown := c != nil && r.isForPages(c); {
-		case p.Exists == wire.Deletes && (r.sentWhole[string(p.Key)] || shown && r.returning > 0):
+		case p.Exists == wire.Deletes && (r.sentWhole[string(p.Key)] || shown && r.mayArriveAgain(c)):
 			r.redeleted = append(r.redeleted, string(p.Key))
 		case p.Exists == wire.Creates && (shown || c != nil && w.From(patch.Server) || w.From(patch.Merged|patch.Recovered)):
 			r.noteSentWhole(string(p.Key))

@@ -18,7 +18,8 @@ type Room struct {
 	serverChanges []delivery      // the latest changes that came from no client; see echo.go
 	replacedAt    int64           // the latest change with a whole component that clients had already; see echo.go
 	sentWhole     map[string]bool // the keys that were sent whole, whose deletion must be sent twice
-	returning     int             // the number of views that are returning; see redelete.go
+	arriving      [arrivals]int   // the number of views by their arrival, except the settled ones; see redelete.go
+	storedUpto    int64           // see [Room.NoteStored]
 	selectionSize int             // of all sessions, in bytes; see withhold.go
 	event
 }
@@ -50,7 +51,9 @@ type event struct {
 }
 
 // NewRoom returns the state for a room with the given document.
-func NewRoom(d *document.Document) *Room { return &Room{doc: d, visible: map[*View]bool{}} }
+func NewRoom(d *document.Document) *Room {
+	return &Room{doc: d, storedUpto: d.Timestamp(), visible: map[*View]bool{}}
+}
 
 // Memory estimates the memory that grows with the clients' presence, in bytes.
 func (r *Room) Memory() int { return r.selectionSize }

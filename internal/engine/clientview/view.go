@@ -22,7 +22,7 @@ type View struct {
 	pending     pending
 	agreed      float64               // the timestamp after which its last diff began
 	stale       bool                  // the client reconnected with stale deltas
-	returning   bool                  // the client had a state of the room, and may have yet to show its diff
+	arrival     arrival               // while the client may have yet to show its diff
 	diffArrived int64                 // the time by which it has that diff
 	selection   *selection            // nil until it is needed
 	rejected    map[uint64]repetition // by the hash of a key
@@ -55,7 +55,7 @@ func (v *View) Leave() {
 	if v == nil {
 		return
 	}
-	v.setReturning(false)
+	v.setArrival(settled)
 	if delete(v.room.visible, v); v.selection != nil {
 		v.room.selectionSize -= v.selection.size
 	}
@@ -123,7 +123,9 @@ func (v *View) Acknowledged(w *patch.Write) document.Parts {
 	}
 	if !patch.AnswersResync(w.Message) { // an answer leaves the client's buffer as it is
 		v.markFlushed()
-		v.setReturning(v.returning && v.room.Now < v.diffArrived)
+		if v.room.Now >= v.diffArrived {
+			v.setArrival(settled)
+		}
 	} else if v.pending.offline != nil && !w.ReadOnly {
 		v.deferCorrections(w)
 	}
@@ -155,7 +157,11 @@ func (v *View) CaughtUp(w *patch.Write, agreed float64) document.Parts {
 		return nil
 	}
 	v.deferCorrections(w)
-	v.setReturning(w.LastTimestamp > 0 && v.room.visible[v])
+	if v.room.visible[v] && w.LastTimestamp > 0 {
+		v.setArrival(returning)
+	} else if v.room.visible[v] {
+		v.setArrival(visiting)
+	}
 	v.agreed, v.diffArrived = agreed, v.room.Now+maxLatency
 	if !v.isReturningBrowser(agreed) || v.session.InlineDiffsLeft() < 0 {
 		return nil
