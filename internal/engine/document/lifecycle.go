@@ -47,7 +47,7 @@ func (d *Document) Delete(keepVersions bool, closedUntil, now int64) {
 	was := d.Snapshot()
 	d.timestamp = d.Next()
 	for at, c := range was.components() {
-		if c.kind != live {
+		if d.packPageBefore(uint32(at)); c.kind != live {
 			continue
 		}
 		dead := d.writable(uint32(at), true, nil, d.timestamp)
@@ -70,6 +70,7 @@ func (d *Document) Erase(other *Snapshot, closedUntil, now int64) {
 	was := d.Snapshot()
 	for c := range slices.Concat(was.pages, other.pages).All() {
 		at, known := d.index[c.Key]
+		d.packPageBefore(at)
 		dead := d.writable(at, known, []byte(c.Key), d.timestamp)
 		dead.delete(d, patch.ExistsFalse, d.timestamp)
 		dead.author = NoAuthor

@@ -177,6 +177,22 @@ func TestABulkEditLeavesMostComponentsPacked(t *testing.T) {
 	}
 }
 
+func TestAnErasureLeavesOnlyPackedTombstones(t *testing.T) {
+	d, other := New(), New()
+	drawShapes(t, d, 1)
+	typeOn(t, other, 1) // so its keys come in other positions
+	drawShapes(t, other, 1)
+	d.Erase(other.Snapshot(), 1, 1)
+	if recount(t, d); countPacked(d) != other.Len() {
+		t.Errorf("%d of %d components are packed", countPacked(d), other.Len())
+	}
+	for _, c := range d.Snapshot().components() {
+		if !d.IsErased(c) {
+			t.Errorf("%s is not erased", c.Key)
+		}
+	}
+}
+
 func TestARolledBackPasteLeavesNoTrace(t *testing.T) {
 	d := New()
 	typeOn(t, d, 1)

@@ -43,20 +43,25 @@ func (d *Document) packNewPages(first int) {
 	}
 }
 
+// packPageBefore packs the previous page if a position begins a page. So a change that writes the components in order
+// has only one page unpacked at a time.
+func (d *Document) packPageBefore(at uint32) {
+	if at > 0 && at%pageLen == 0 {
+		d.packPage(int(at/pageLen) - 1)
+	}
+}
+
 // A patch with bulkEntries entries leaves at most bulkWrites of a page's components unpacked. Otherwise a restore, or an
 // edit of everything, would leave the whole document unpacked, at more than twice its size.
 const bulkEntries, bulkWrites = 4096, 4
 
 // packBeforeWrite is called before a bulk patch writes the component at a position, which may be a new one.
 func (d *Document) packBeforeWrite(at uint32) {
-	i := int(at / pageLen)
 	if int(at) == d.Len() { // new pages fill one after another
-		if i > 0 && at%pageLen == 0 {
-			d.packPage(i - 1)
-		}
+		d.packPageBefore(at)
 		return
 	}
-	unpacked := 0
+	i, unpacked := int(at/pageLen), 0
 	for _, c := range d.pages[i].components {
 		if c.packed == "" && c.epoch == d.epoch && c.isPackable() {
 			unpacked++
