@@ -188,21 +188,20 @@ func (s *saver) save(ctx context.Context, slots *flow.Limit, leaving bool) error
 	r.mu.Lock()
 	d := engine.DocumentOf(r.state)
 	has, size, changes := s.upToDateLocked() && !leaving, d.Size(), s.behind.Changes.Bytes()
-	readBack := size + d.Memory() + d.ResidentMemory() // the stored snapshot as text, parsed, and with the later changes
+	if leaving { // it reads the stored snapshot as text, and may have to parse it and apply the later changes
+		size += d.Memory() + d.ResidentMemory()
+	}
 	r.mu.Unlock()
 	if has {
 		return nil
 	}
-	job := saveJob(r.id, size)
-	if leaving { // if it may wait for memory, it must not take the last slot
-		job = saveJob(r.id, readBack)
-	}
+	job := saveJob(r.id, size) // so a room that may wait for memory does not take the last slot
 	if err := slots.Acquire(ctx, job); err != nil {
 		return err
 	}
 	defer slots.Release(job)
 	if leaving {
-		defer r.config.Budget.Yield(ctx, readBack)()
+		defer r.config.Budget.Yield(ctx, size)()
 	} else { // it must not wait, or the history might get a gap
 		defer r.config.Budget.Occupy(size + 2*changes)() // the snapshot's JSON, and the changes before and after compression
 	}

@@ -90,13 +90,17 @@ func (w *Writer) Write(ctx context.Context, u Update) error {
 		if err := w.write(ctx, u, m); err != nil {
 			return err
 		}
-		r, err := w.archive.Fetch(ctx, w.id, nil)
+		var stored *room.Snapshot
+		err := w.archive.store.WithHead(ctx, w.id, func(h *format.Head) (err error) {
+			stored, err = w.archive.store.ReadBack(ctx, w.id, h, u.Snapshot)
+			return err
+		})
 		next := rewrite
 		switch {
 		case err != nil && !errors.Is(err, room.ErrBadSnapshot):
 			return err
 		case err != nil:
-		case r == nil && isBlank(u.Snapshot), r != nil && format.SameDocument(r.Snapshot, u.Snapshot):
+		case stored == nil && isBlank(u.Snapshot), stored != nil && format.SameDocument(stored, u.Snapshot):
 			return nil
 		default:
 			next, err = diverge, fmt.Errorf("%s in %s does not hold the document that it was given", format.HeadKey(w.id), w.archive.store.Location)

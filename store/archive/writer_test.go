@@ -295,6 +295,27 @@ func TestFinalRewritesABadSnapshot(t *testing.T) {
 	}
 }
 
+func TestReadingASnapshotBackBuildsNoSecondDocument(t *testing.T) {
+	const components = 10_000
+	var entries []string
+	for i := range components {
+		entries = append(entries, fmt.Sprintf(`"%d/note":{"_exists":true}`, i))
+	}
+	for name, change := range map[string]func(o *Owner){
+		"edited":  func(o *Owner) { o.Edit("a") },
+		"banned":  func(o *Owner) { o.Apply(&request.Request{Kind: request.AskBan, Client: "bob", For: 1e9}) }, // only the head changes
+		"deleted": func(o *Owner) { o.Apply(request.NewDelete(time.Minute)) },
+		"erased":  func(o *Owner) { o.Erase() },
+	} {
+		o := NewSite(t).Owner("r", nil).Patch("{%s}", strings.Join(entries, ",")).Final()
+		change(o)
+		if allocations := testing.AllocsPerRun(1, func() { o.Final() }); allocations > components/2 {
+			t.Errorf("%s: %.0f allocations for %d components", name, allocations, components)
+		}
+		o.WantArchived()
+	}
+}
+
 func TestFinalFailsIfUploadsVanish(t *testing.T) {
 	s := NewSite(t)
 	s.Intercept(func(op, key string, call func() error) error {

@@ -1,8 +1,10 @@
 package format_test
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/room"
 	. "github.com/weftsync/weft/store/archive/internal/fixture"
 	"github.com/weftsync/weft/store/archive/internal/format"
 )
@@ -18,4 +20,23 @@ func TestStoredBytesOfAHead(t *testing.T) {
 	h.Inline = format.Span{}
 	h.InlineData = h.Inline.Add(nil, changes[0])
 	Equals(t, "the head", string(h.Encode()), stored)
+}
+
+func TestIsTextOf(t *testing.T) {
+	const document = `{"timestamp":2,"state":{"a/b":{"_exists":true,"x":1}},"timestamps":{"a/b":{"_exists":1,"x":2}}`
+	s, err := room.ParseSnapshot([]byte(document + `,"forgotten":[[0,1]]}`))
+	Succeeds(t, err)
+	for text, want := range map[string]bool{
+		document + "}":                     true,
+		document + `,"forgotten":[[1,2]]}`: true,
+		"":                                 false,
+		document[:len(document)-1]:         false,
+		strings.Replace(document, `"x":1`, `"x":3`, 1) + "}":      false,
+		strings.Replace(document, `"x":2`, `"x":1`, 1) + "}":      false,
+		strings.Replace(document, `2}}`, `2},"c/d":{}}`, 1) + "}": false,
+	} {
+		if got := format.IsTextOf([]byte(text), s); got != want {
+			t.Errorf("%s: got %t", text, got)
+		}
+	}
 }

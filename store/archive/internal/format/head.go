@@ -221,6 +221,16 @@ func SameDocument(a, b *room.Snapshot) bool {
 	return reflect.DeepEqual(docs[0], docs[1])
 }
 
+// IsTextOf reports whether a stored text is that of a snapshot. It ignores the extras at the end, which the head replaces.
+func IsTextOf(text []byte, s *room.Snapshot) bool {
+	bare, _ := s.WithExtras([]byte("{}")) // these extras are valid
+	want, got := sha256.New(), sha256.New()
+	n, _ := bare.WriteTo(want) // writing to a hash never fails
+	got.Write(text[:min(int(n)-1, len(text))])
+	got.Write([]byte("}"))
+	return bytes.Equal(got.Sum(nil), want.Sum(nil))
+}
+
 // TextSum returns a hash of a snapshot's stored text.
 func TextSum(s *room.Snapshot) []byte {
 	h := sha256.New()

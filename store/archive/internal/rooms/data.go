@@ -67,8 +67,15 @@ func readObject[T any](ctx context.Context, st *Store, id string, o format.Objec
 
 // ReadSnapshot returns the document of a snapshot.
 func (st *Store) ReadSnapshot(ctx context.Context, id string, s format.Snapshot) (*room.Snapshot, error) {
+	return st.readSnapshot(ctx, id, s, nil)
+}
+
+func (st *Store) readSnapshot(ctx context.Context, id string, s format.Snapshot, expected *room.Snapshot) (*room.Snapshot, error) {
 	var refusal error
 	doc, err := readObject(ctx, st, id, s.Object, func(text []byte) (*room.Snapshot, error) {
+		if expected != nil && expected.Timestamp() == s.Timestamp && format.IsTextOf(text, expected) {
+			return expected, nil
+		}
 		if refusal = cost.ReserveRead(ctx, len(text), func() int { return cost.OfDocument(text).Parse() }); refusal != nil {
 			return nil, nil // an error would count as damage
 		}
@@ -116,6 +123,12 @@ func (st *Store) ReadRuns(ctx context.Context, id string, h *format.Head, runs [
 
 // ReadDocument returns a room's present document. It reads the latest snapshot and the later changes in parallel.
 func (st *Store) ReadDocument(ctx context.Context, id string, h *format.Head) (*room.Snapshot, error) {
+	return st.ReadBack(ctx, id, h, nil)
+}
+
+// ReadBack is [Store.ReadDocument] for a caller that expects a document, which may be nil. A snapshot that has the text of that
+// document is not parsed, since a second copy of a large room may not fit beside the first.
+func (st *Store) ReadBack(ctx context.Context, id string, h *format.Head, expected *room.Snapshot) (*room.Snapshot, error) {
 	var doc *room.Snapshot
 	var parts [][]room.Change
 	latest := h.Latest()
@@ -124,7 +137,7 @@ func (st *Store) ReadDocument(ctx context.Context, id string, h *format.Head) (*
 		return nil, err
 	}
 	g, reading := errgroup.WithContext(ctx)
-	g.Go(func() (err error) { doc, err = st.ReadSnapshot(reading, id, latest); return err })
+	g.Go(func() (err error) { doc, err = st.readSnapshot(reading, id, latest, expected); return err })
 	g.Go(func() (err error) { parts, err = st.ReadRuns(reading, id, h, runs); return err })
 	err := g.Wait()
 	if err != nil {
