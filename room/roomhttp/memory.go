@@ -28,7 +28,12 @@ func (o *operation) mayLackMemory() bool {
 // beginClaim is [cost.Begin] for a request.
 func (a *api) beginClaim(x *exchange) (_ context.Context, end func()) {
 	const partitionBytes = 12 << 20 // what a cluster's node keeps even when it is idle
-	ctx, end := cost.Begin(x.r.Context(), a.config.Budget, func() int { return a.driven.Resident(x.room) })
+	ctx, end := cost.Begin(x.r.Context(), a.config.Budget, func() int {
+		if x.target == "" || x.target == x.room {
+			return a.driven.Resident(x.room)
+		}
+		return a.driven.Resident(x.room) + a.driven.Resident(x.target)
+	})
 	if a.driven.Peers != nil {
 		cost.Hold(ctx, int(min(partitionBytes, a.config.Budget.Limit()/8)))
 	}

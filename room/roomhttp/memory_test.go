@@ -3,11 +3,13 @@ package roomhttp
 import (
 	"bytes"
 	"compress/gzip"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/room"
 )
 
 // Repeating such a request would not help, so its status is final.
@@ -33,4 +35,29 @@ func TestWhatCanNeverFitIsRefusedForGood(t *testing.T) {
 	}
 	x.get("/v1/rooms/s").refused(http.StatusNotFound, "")
 	x.get("/v1/rooms/r").is(http.StatusOK, `{"id":"r","timestamp":"*","keys":0,"bytes":"*","sessions":0,"lastChange":"*","owner":"n1"}`)
+}
+
+// The tombstones must be in memory for the copy, so waiting for their eviction would not help.
+func TestCopyCountsTheTombstonesOfTheRoomThatItReplaces(t *testing.T) {
+	var host room.Host
+	x := start(t, func(c *Config) { host, c.Budget = c.Host, budget.New(32<<20) })
+	for id, keys := range map[string]int{"r": 10_000, "deleted": 80_000} {
+		_, err := host.Create(t.Context(), id, board(t, keys))
+		mustSucceed(t, err)
+	}
+	mustSucceed(t, host.Delete(t.Context(), "deleted", 0))
+	x.do("POST", "/v1/rooms/r/copy", `{"to":"deleted"}`).refused(http.StatusRequestEntityTooLarge, "memory limit of 32 MiB")
+	x.do("POST", "/v1/rooms/r/copy", `{"to":"new"}`).is(http.StatusCreated, `{"id":"new","timestamp":"*","keys":10000,"bytes":"*","sessions":0,"lastChange":"*","owner":"n1"}`)
+}
+
+// board returns a document with some small components.
+func board(t *testing.T, keys int) *room.Snapshot {
+	t.Helper()
+	state := make([]string, keys)
+	for i := range state {
+		state[i] = fmt.Sprintf(`"%d/a":{"_exists":true}`, i)
+	}
+	s, err := room.ParseSnapshot([]byte(`{"timestamp":1,"state":{` + strings.Join(state, ",") + `}}`))
+	mustSucceed(t, err)
+	return s
 }

@@ -86,6 +86,7 @@ type exchange struct {
 	r      *http.Request // its context ends when the response is no longer wanted
 	caller Caller
 	room   string // from the path or the room parameter; empty if there is none
+	target string // the room that is created, once the request needs it in memory; it may have a deleted room's tombstones
 	user   string // on whose behalf a room is changed; empty if the caller names nobody
 	values url.Values
 	timer  *time.Timer

@@ -142,6 +142,7 @@ func (a *api) createRoom(x *exchange) error {
 
 // create creates a room and sends the response.
 func (a *api) create(x *exchange, id string, s *room.Snapshot, g room.Guard, at *apiv1.Point) error {
+	x.target = id
 	isCopy := id != x.room
 	isShared := isCopy && at == nil && a.driven.Peers == nil // with the original room
 	if !isShared && (isCopy || g.Key != "") {                // otherwise the document is dropped once it is text again
@@ -225,6 +226,7 @@ func (a *api) copyRoom(x *exchange) error {
 	var g room.Guard
 	g.Key, g.Body = x.idempotency(what) // the new room remembers the key
 	if g.Key != "" {
+		x.target = c.To
 		// A retry gets the first response, even if the original room has changed.
 		switch first, err := a.config.Host.CreateGuarded(x.r.Context(), c.To, nil, room.Guard{If: impossibleTimestamp(), Key: g.Key, Body: g.Body}); {
 		case err == nil:
