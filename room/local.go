@@ -33,7 +33,9 @@ func (m *Manager) doRequest(ctx context.Context, id string, r *request.Request) 
 		return nil, ErrNoSpace
 	}
 	why := toOpen
-	if r.Kind.Unguarded() == request.AskDelete || request.Moderates(r) {
+	if r.Kind.Unguarded() == request.AskDelete {
+		why = toDelete
+	} else if request.Moderates(r) {
 		why = toModerate
 	}
 	for {
@@ -43,7 +45,7 @@ func (m *Manager) doRequest(ctx context.Context, id string, r *request.Request) 
 		room, err := m.room(ctx, id, why)
 		switch {
 		case err != nil, r.Kind.Reads():
-		case why == toModerate:
+		case why != toOpen:
 			err = room.log.AdmitRemoval(ctx)
 		default:
 			err = room.log.Admit(ctx)
@@ -51,7 +53,10 @@ func (m *Manager) doRequest(ctx context.Context, id string, r *request.Request) 
 		if err != nil {
 			return nil, &NotAsked{err}
 		}
-		release := m.reserveTombstones(id, r)
+		release, err := room.awaitMemoryToDelete(ctx, r)
+		if err != nil {
+			return nil, &NotAsked{err}
+		}
 		a := room.doRequest(r)
 		if release(); a != nil {
 			a.Info.ID = id

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/internal/budget"
@@ -168,6 +169,7 @@ type Manager struct {
 	nodeState        requestedState
 	memory           driver.RoomMemory
 	idle             idleRooms
+	deletionLoads    *semaphore.Weighted // in bytes; see deletion.go
 	requests         driver.Requests
 	tracer           trace.Tracer
 	noLogger         bool                  // the config has no Logger
@@ -226,6 +228,7 @@ func newManager(c Config) *Manager {
 		cpu:            flow.NewCPU(flow.HalfOfProcessors()),
 		savers:         saveSlots(c.SavesAtOnce),
 		flushers:       saveSlots(max(maxConcurrentFlushes, 2*c.SavesAtOnce)),
+		deletionLoads:  semaphore.NewWeighted(c.Budget.Limit() / deletionLoadShare),
 		loadFailureLog: rate.Sometimes{First: 5, Interval: time.Second},
 		jitter:         func(limit time.Duration) time.Duration { return rand.N(limit + 1) },
 	}
@@ -287,7 +290,7 @@ func (m *Manager) room(ctx context.Context, id string, why purpose) (*Room, erro
 	case <-ctx.Done():
 		return nil, fmt.Errorf("load room %q: %w", id, ctx.Err())
 	}
-	if why == toModerate && l.purpose != why && errors.Is(l.err, ErrNoMemory) { // another caller began that load
+	if why != toOpen && l.purpose == toOpen && errors.Is(l.err, ErrNoMemory) { // another caller began that load
 		return m.room(ctx, id, why)
 	}
 	if l.err != nil {
@@ -354,7 +357,7 @@ func (m *Manager) live() []*Room {
 }
 
 // CloseRoom closes a room's sockets, then saves and evicts it. If saving fails, the room stays in
-// memory and open, and CloseRoom returns the error.
+// memory and open, and CloseRoom returns the error. It also stays if it is used again meanwhile.
 func (m *Manager) CloseRoom(ctx context.Context, id string) error {
 	r, ok := m.Existing(id)
 	if !ok {
@@ -377,7 +380,7 @@ func (m *Manager) evict(r *Room) bool {
 	defer r.mu.Unlock()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if r.closed || len(r.order) > 0 || !r.mayLeaveLocked() {
+	if r.closed || len(r.order) > 0 || r.awaitsDeletionLocked() || !r.mayLeaveLocked() {
 		if !r.closed {
 			r.saver.behind.Stay()
 		}

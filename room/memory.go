@@ -55,6 +55,7 @@ const (
 	toRead     purpose = iota // it does not stay in memory
 	toOpen                    // it must fit beside the other rooms
 	toModerate                // only a large room must fit: an operator may be removing what has filled the memory
+	toDelete                  // like toModerate, and its deletion will take as much again
 )
 
 // unknownSize is the stored size that is assumed until a room is read, if its storage cannot tell.
@@ -67,6 +68,7 @@ type loadMemory struct {
 	purpose purpose
 	claim   *budget.Claim // for a large room's text and its parsed document
 	release func()        // of the memory in which the room will stay; may be nil
+	turn    int64         // its part of [Manager.deletionLoads]
 	guessed bool          // the room's size was not known
 }
 
@@ -75,7 +77,9 @@ func (l *loadMemory) free() {
 		l.release()
 		l.release = nil
 	}
-	l.claim.Free() // last: it wakes the next large load, which would back off from the reservation
+	l.claim.Free() // only now: it wakes the next large load, which would back off from the reservation
+	l.manager.deletionLoads.Release(l.turn)
+	l.turn = 0
 }
 
 // reserveStored is like reserve, for a room in any storage but an archive.
@@ -99,6 +103,9 @@ func (l *loadMemory) reserve(ctx context.Context, c *Config, size int) error {
 	l.free() // of an earlier try
 	becomes := budget.LoadedSize(size, c.Limits.MaxDocumentBytes)
 	if size > budget.SmallRoom {
+		if err := l.awaitTurnToDelete(ctx, becomes); err != nil {
+			return err
+		}
 		l.claim = c.Budget.Claim(budget.Loading).For(l.room)
 		if !l.claim.Grow(ctx.Done(), size+becomes) {
 			return ctx.Err()
@@ -124,7 +131,7 @@ func (l *loadMemory) reserve(ctx context.Context, c *Config, size int) error {
 }
 
 func (l *loadMemory) mustFit(size int) bool {
-	return l.purpose == toOpen || l.purpose == toModerate && size > budget.SmallRoom
+	return l.purpose == toOpen || l.purpose != toRead && size > budget.SmallRoom
 }
 
 // confirm checks a room that has turned out to be larger than was assumed.
@@ -147,15 +154,6 @@ func (l *loadMemory) refuse(c *Config) error {
 // reserveWork implements [driver.Host.Reserve]. The reservation is the request's current step, and ends with that.
 func reserveWork(ctx context.Context, _ string, q *request.Request, work int) (release func(bool), err error) {
 	return func(bool) {}, cost.Reserve(ctx, cap(q.Text), work)
-}
-
-// reserveTombstones makes other large work wait if a request deletes a loaded room, whose tombstones take up to as much
-// memory as the room. The deletion itself neither waits nor is refused.
-func (m *Manager) reserveTombstones(id string, q *request.Request) (release func()) {
-	if kind := q.Kind.Unguarded(); kind != request.AskDelete && kind != request.AskErase {
-		return func() {}
-	}
-	return m.config.Budget.Occupy(m.resident(id))
 }
 
 // resident implements [driver.Host.Resident].

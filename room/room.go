@@ -62,6 +62,7 @@ type Room struct {
 	closed      bool
 	used        bool        // it has had a session or a request
 	mustResume  bool        // see resume.go
+	deletions   int         // see deletion.go
 	idle        *time.Timer // runs while there is no session
 
 	counts   driver.Counts

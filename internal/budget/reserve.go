@@ -15,8 +15,8 @@ const (
 	idleShare, idleBytes = 20, 12 << 20
 	// stallTimeout is how long a request waits while no other request returns its memory.
 	stallTimeout = 10 * time.Second
-	// yieldTimeout is how long work that must not be refused waits for other work.
-	yieldTimeout = 20 * time.Second
+	// yieldTimeout is how long work that must not be refused waits for other work. It outlasts an API request.
+	yieldTimeout = 40 * time.Second
 )
 
 // ErrShort means that a request does not fit now, but may fit later.

@@ -2,6 +2,7 @@ package roomhttp
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -53,11 +54,61 @@ func besideLargeWork(t *testing.T, rooms map[string]int, test func(t *testing.T,
 	})
 }
 
-func TestDeletionOfLargeRoomWaitsForNoOtherWork(t *testing.T) {
-	besideLargeWork(t, map[string]int{"large": 20_000}, func(t *testing.T, m *room.Manager, _ func()) {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // virtual
+func TestDeletionOfLargeRoomWaitsForOtherLargeWork(t *testing.T) {
+	besideLargeWork(t, map[string]int{"large": 20_000, "small": 10}, func(t *testing.T, m *room.Manager, end func()) {
+		erased := make(chan string, 2)
+		for _, id := range []string{"large", "small"} {
+			go func() { erased <- fmt.Sprint(id, " ", m.Erase(t.Context(), id, 0, room.Guard{})) }()
+		}
+		time.Sleep(time.Second) // virtual
+		if synctest.Wait(); len(erased) != 1 || <-erased != "small <nil>" {
+			t.Fatal("only the small room should be erased so far")
+		}
+		end()
+		if got := <-erased; got != "large <nil>" {
+			t.Error(got)
+		}
+	})
+}
+
+func TestDeletionGoesAheadIfOtherWorkNeverEnds(t *testing.T) {
+	besideLargeWork(t, map[string]int{"large": 20_000, "other": 20_000}, func(t *testing.T, m *room.Manager, _ func()) {
+		mustSucceed(t, m.CloseRoom(t.Context(), "large"))                 // so it waits for its load too
+		ctx, cancel := context.WithTimeout(t.Context(), operationTimeout) // virtual
 		defer cancel()
 		mustSucceed(t, m.Erase(ctx, "large", 0, room.Guard{}))
+	})
+}
+
+func TestDeletionThatIsGivenUpDeletesNothing(t *testing.T) {
+	besideLargeWork(t, map[string]int{"large": 20_000}, func(t *testing.T, m *room.Manager, end func()) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // virtual
+		defer cancel()
+		if err := m.Delete(ctx, "large", 0); !errors.As(err, new(*room.NotAsked)) {
+			t.Errorf("the deletion: %v", err)
+		}
+		end()
+		_, err := m.Info(t.Context(), "large")
+		mustSucceed(t, err)
+		mustSucceed(t, m.CloseRoom(t.Context(), "large"))
+		if _, loaded := m.Existing("large"); loaded {
+			t.Error("the room is still kept in memory for the deletion")
+		}
+	})
+}
+
+func TestRoomStaysInMemoryWhileItsDeletionWaits(t *testing.T) {
+	besideLargeWork(t, map[string]int{"large": 20_000}, func(t *testing.T, m *room.Manager, end func()) {
+		closed, deleted := make(chan error), make(chan error)
+		go func() { closed <- m.CloseRoom(t.Context(), "large") }()
+		time.Sleep(35 * time.Second) // virtual; so the read-back stops waiting first
+		go func() { deleted <- m.Delete(t.Context(), "large", 0) }()
+		mustSucceed(t, <-closed)
+		if _, loaded := m.Existing("large"); !loaded {
+			t.Error("the room was evicted")
+		}
+		end()
+		mustSucceed(t, <-deleted)
 	})
 }
 
@@ -75,6 +126,19 @@ func TestRoomsThatWaitToBeReadBackHoldUpNoSave(t *testing.T) {
 		}
 		end()
 		mustSucceed(t, <-closed)
+		mustSucceed(t, <-closed)
+	})
+}
+
+func TestRoomIsNotReadBackBesideTheLongestRequest(t *testing.T) {
+	besideLargeWork(t, map[string]int{"large": 20_000}, func(t *testing.T, m *room.Manager, end func()) {
+		closed := make(chan error, 1)
+		go func() { closed <- m.CloseRoom(t.Context(), "large") }()
+		time.Sleep(operationTimeout) // virtual
+		if synctest.Wait(); len(closed) > 0 {
+			t.Error("the room was read back beside the request")
+		}
+		end()
 		mustSucceed(t, <-closed)
 	})
 }
