@@ -131,6 +131,8 @@ func sendEverything(t *testing.T, nodes ...*local.Node) {
 	for _, name := range slices.Sorted(maps.Keys(boards)) {
 		b.useLargestRoom(name, all)
 	}
+	b.deleteSeveralAtOnce("")
+	b.deleteSeveralAtOnce("?erase=true")
 	b.revertDeletionOfEverything()
 }
 
@@ -214,6 +216,30 @@ func (b *backend) deleteEverything(path, text string) int {
 		b.call("PATCH", path+"/document", deletions)
 	}
 	return len(document.State)
+}
+
+// deleteSeveralAtOnce deletes more of the largest rooms than the nodes can hold, as the removal of a customer does.
+func (b *backend) deleteSeveralAtOnce(query string) {
+	paths := []string{"/v1/rooms/" + b.nextRoom()}
+	text := b.largest("a room to delete", "PUT", paths[0]+"?repair=true", around(`{"timestamp":1,"state":{`, `}}`)["tiny components"])
+	for range 5 {
+		paths = append(paths, "/v1/rooms/"+b.nextRoom())
+		b.call("PUT", paths[len(paths)-1]+"?repair=true", text)
+	}
+	var all sync.WaitGroup
+	for _, path := range paths {
+		all.Go(func() {
+			b.t.Run("DELETE", func(t *testing.T) {
+				own := &backend{t: t, nodes: b.nodes}
+				own.call("DELETE", path+query, "")
+				if status, text := own.call("GET", path, ""); status != http.StatusNotFound {
+					t.Errorf("%s after its deletion: %d %s", path, status, text)
+				}
+			})
+		})
+	}
+	all.Wait()
+	b.t.Logf("several deletions%s: peaks %v MiB", query, b.peaks())
 }
 
 // revertDeletionOfEverything checks that the largest board that the node takes can be brought back. A refusal would keep

@@ -276,6 +276,48 @@ func TestRequiredLoadClosesTheLargestRoomsAndStaysWithinTheLimit(t *testing.T) {
 	}
 }
 
+// enqueueDeletion is enqueueLoad for a room that only an operator's request waits for.
+func enqueueDeletion(a *admission, room string, bytes int) <-chan *reservation {
+	granted := enqueueLoad(a, room, bytes, replog.NobodyWaits)
+	for _, w := range a.waiting() {
+		w.moderated.Store(true)
+	}
+	return granted
+}
+
+func TestDeletionOfALargeRoomLetsOtherLargeOnesLeaveFirst(t *testing.T) {
+	large, small := roomUsage{bytes: 5 * percent}, roomUsage{bytes: percent}
+	for name, c := range map[string]struct {
+		others        []roomUsage
+		urgent, waits bool
+	}{
+		"beside an idle room":       {[]roomUsage{large}, false, true},
+		"beside a deletion":         {[]roomUsage{{bytes: 5 * percent, open: true, away: true}}, false, true},
+		"beside an open room":       {open(5 * percent), false, false},
+		"beside small idle rooms":   {slices.Repeat([]roomUsage{small}, 5), false, false},
+		"while its partition waits": {[]roomUsage{large}, true, false},
+	} {
+		budgeted(t, func(t *testing.T, a *admission) {
+			chargeRooms(a, usage{rooms: append(open(73*percent), c.others...)})
+			a.shared.urgent.Store(c.urgent)
+			granted := enqueueDeletion(a, "r", 15*percent)
+			if waits := after(loadPollInterval, granted) == nil; waits != c.waits || waits && after(givingWayTimeout, granted) == nil {
+				t.Errorf("%s: it waits: %t, or it never ends", name, waits)
+			}
+		})
+	}
+}
+
+func TestDeletionOfASmallRoomOvertakesOneThatGivesWay(t *testing.T) {
+	budgeted(t, func(t *testing.T, a *admission) {
+		chargeRooms(a, usage{rooms: append(open(76*percent), roomUsage{bytes: 5 * percent})})
+		large, small := enqueueDeletion(a, "large", 15*percent), enqueueDeletion(a, "small", percent)
+		if after(loadPollInterval, small) == nil || after(0, large) != nil {
+			t.Error("the small room waits, or the large one does not")
+		}
+	})
+}
+
 func TestRequiredLoadGoesAheadIfNoMemoryCanBeFreed(t *testing.T) {
 	for want, rooms := range map[time.Duration][]roomUsage{budget.Patience: nil, evictionTimeout: open(1)} {
 		virtual(t, func(t *testing.T, x *tenure) {

@@ -44,6 +44,7 @@ type roomUsage struct {
 	name      string
 	bytes     int64
 	open      bool // it has sessions, and is no victim
+	away      bool // for work, such as its deletion
 }
 
 // reportUsage reports the rooms' current size to the budget, and publishes it for the memory queue.
@@ -66,7 +67,7 @@ func (a *admission) reportUsage() {
 		case !r.InUse:
 			u.idle += bytes
 		}
-		u.rooms = append(u.rooms, roomUsage{partition: &a.shared, name: r.Name, bytes: bytes, open: r.InUse && !victim})
+		u.rooms = append(u.rooms, roomUsage{partition: &a.shared, name: r.Name, bytes: bytes, open: r.InUse && !victim, away: r.Away})
 	}
 	a.weight.Set(a.config.Budget, all)
 	a.shared.usage.Store(u)

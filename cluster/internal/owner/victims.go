@@ -2,6 +2,7 @@ package owner
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -20,6 +21,8 @@ import (
 const (
 	// evictionTimeout is how long a required load waits for evictions that do not happen, as when saves fail.
 	evictionTimeout = 30 * time.Second
+	// givingWayTimeout bounds [memoryQueue.givesWay], and leaves a deletion most of a request's time.
+	givingWayTimeout = 12 * time.Second
 	// victimDelay lies between a room's refusal and its load as a victim. In that time its partition dismisses the
 	// waiting joins, which the load would admit only to close them.
 	victimDelay = time.Second
@@ -33,8 +36,11 @@ func (q *memoryQueue) loadOneAsVictim(refused []*waitingLoad, total usage) {
 		return
 	}
 	at := slices.IndexFunc(refused, func(w *waitingLoad) bool {
+		if w.required() {
+			return !q.givesWay(w)
+		}
 		fits := driver.OverLimit(b, w.bytes) == 0 && (total.victims == 0 || b.Fits(w.bytes))
-		return w.required() || (fits && time.Since(w.refusedAt) >= victimDelay)
+		return fits && time.Since(w.refusedAt) >= victimDelay
 	})
 	if at < 0 {
 		return
@@ -51,6 +57,19 @@ func (q *memoryQueue) loadOneAsVictim(refused []*waitingLoad, total usage) {
 	}, w.bytes)
 	r.victim = true
 	q.grant(w, r)
+}
+
+// givesWay reports whether the load of a large room, for which only an operator's request waits, still lets other large
+// rooms leave first. Loading it, deleting it and archiving it each take its memory again, which the limit alone does not cover.
+func (q *memoryQueue) givesWay(w *waitingLoad) bool {
+	if w.partition.urgent.Load() || w.bytes <= budget.LoadedSize(budget.SmallRoom, math.MaxInt) || time.Since(w.since) >= givingWayTimeout {
+		return false
+	}
+	mayLeave := func(r roomUsage) bool { return r.bytes > int64(w.bytes/4) && (!r.open || r.away) }
+	return slices.ContainsFunc(q.partitions(), func(d *partitionMemory) bool {
+		u := d.usage.Load()
+		return u != nil && !d.stuck.Load() && slices.ContainsFunc(u.rooms, mayLeave)
+	})
 }
 
 // makeSpace reports whether a required load may begin. If it would exceed the limit, the largest open rooms become
