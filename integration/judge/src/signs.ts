@@ -91,6 +91,14 @@ export function authorOverrodeLaterCopy({ key, field, actual, expected, returned
   return editorReturned && equal(expected, valueIn(copy.view, key, field))
 }
 
+/** A teacher's page has not overridden a student's copy of a lost entity, whose author had returned with a role that may not edit. */
+export function authorCouldNotEdit({ key, field, expected, unchanged, returned, answer, timeline: { moments } }: RoomFinding): boolean {
+  if (returned?.page.role !== 'teacher' || !unchanged || !equal(expected, answer?.[key]?.[field])) return false
+  const copy = moments.findLast(({ lost, view, parent }) => !lost && view[key] && !parent?.view[key])
+  if (copy?.kind !== 'resync' || copy.role !== 'student') return false
+  return moments.slice(copy.index).some(({ kind, role, author, snapshot }) => kind === 'resync' && role === 'cleaner' && snapshot.authors?.[idOf(key)] === author)
+}
+
 /**
  * The room has not taken an entity's lost place from a student's answer. Another page has returned with an offline pin of
  * that entity to the student's lost note.

@@ -115,6 +115,10 @@ export const table = {
     fault: "a room loses a teacher's new note with an assistant's edit, and a student's page returns first, then the assistant's, then the teacher's",
     room: (finding) => signs.authorOverrodeLaterCopy(finding, 'assistant'),
   },
+  'author-may-not-edit': {
+    fault: "a room loses a new note whose author may not edit it, and a student's page returns first, then the author's, then the teacher's",
+    room: signs.authorCouldNotEdit,
+  },
   'removed-field-stays': {
     fault: 'a restore removes a field from a component, and the room then loses changes',
     screen: signs.resentRemovedField,
