@@ -68,6 +68,13 @@ func (s shell) prints(script, want string) {
 	}
 }
 
+func (s shell) notesUnmatchedPrefix(command string) {
+	s.t.Helper()
+	if out := s.run(command + " --prefix 'acme/*' 2>&1"); !strings.Contains(out, "a prefix is no pattern") {
+		s.t.Errorf("%s with a prefix that finds no room prints %q", command, out)
+	}
+}
+
 func (s shell) usage(flags string) (u apiv1.Usage) {
 	s.t.Helper()
 	must(s.t, json.Unmarshal([]byte(s.run("weft usage --json "+flags)), &u))
@@ -179,12 +186,16 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 		copying := sh.with("COPY=" + target)
 		copying.run(copyArchive + copyArchive + `weft archive verify --archive-url "$COPY"`)
 		copying.refuses(`weft archive copy --archive-url "$ARCHIVE" --to "$COPY" --prefix acme2/`, "another prefix")
+		sh.with("COPY=" + location(t)).notesUnmatchedPrefix(`weft archive copy --archive-url "$ARCHIVE" --to "$COPY"`)
 		moved := sh.at(startSite(t, weft, nodes, target))
 		moved.prints("weft rooms --deleted"+listIDs, "acme/old acme/plan-7")
 		moved.run("weft restore acme/old --version first; for room in old plan-7 draft; do weft files get acme/$room plan got; cmp got plan; done")
 		moved.refuses("weft files get acme2/plan plan got", "no such file")
 	}
 
+	sh.notesUnmatchedPrefix("weft check")
+	sh.notesUnmatchedPrefix("weft export --dir none")
+	sh.prints("weft export --dir draft --prefix acme/dr 2>&1 >/dev/null", "") // which has only a file
 	sh.run(exportImport)
 	sh.at(other).prints("weft rooms"+listIDs, "acme/plan-7")
 	sh.at(other).run("weft files get acme/plan-7 plan got; weft files get acme/draft plan got")
@@ -194,9 +205,7 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 	sh.refuses("weft delete --prefix '' --erase --yes", "is empty")
 	sh.refuses(erase, "erase 3 rooms")
 	sh.refuses(erase, "[y/N] \nweft: nothing was erased")
-	if out := sh.run("weft delete --prefix 'acme/*' --erase --yes 2>&1"); !strings.Contains(out, "a prefix is no pattern") {
-		t.Errorf("a prefix that finds no room prints %q", out)
-	}
+	sh.notesUnmatchedPrefix("weft delete --erase --yes")
 	sh.prints("weft rooms"+listIDs, "acme/plan-7 acme2/plan")
 	for range 2 {
 		if out, err := sh.try(erase, "yes\n"); err != nil || out != "rooms: 3 erased\n" {

@@ -154,7 +154,10 @@ func (p program) archiveCopy() cli.Command {
 		defer closeCopy()
 		warnOfMissingWAL(ctx, a, p.Stderr)
 		w := p.newWalk("copied")
-		return w.end(a.CopyWith(ctx, c, o, w.each))
+		if err = w.end(a.CopyWith(ctx, c, o, w.each)); err == nil && w.last.Rooms+w.last.Objects == 0 {
+			p.noteUnmatched(o.Prefix)
+		}
+		return err
 	})
 }
 

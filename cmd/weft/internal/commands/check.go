@@ -91,6 +91,10 @@ func (c *checkRun) run(ctx context.Context, ids []string, prefix string) error {
 		}
 		c.progress.update("listing rooms: %d", len(ids))
 	}
+	if len(ids) == 0 {
+		c.progress.clear()
+		c.p.noteUnmatched(prefix)
+	}
 	g, working := errgroup.WithContext(ctx)
 	g.SetLimit(maxConcurrentChecks)
 	for _, id := range ids {

@@ -49,7 +49,7 @@ func (d *deletion) byPrefix(ctx context.Context) error {
 		return fmt.Errorf("nothing was %sd, since the rooms cannot be listed: %w", d.verb(), err)
 	}
 	if len(sizes) == 0 {
-		fmt.Fprintf(d.p.Stderr, "weft: no room's id begins with %q: a prefix is no pattern, and an API key finds only its own rooms\n", d.prefix)
+		d.p.noteUnmatched(d.prefix)
 	} else if err := d.confirm(ctx, len(sizes)); err != nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"fmt"
+
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
 
@@ -19,4 +21,12 @@ func checkPrefix(prefix *settings.Setting, named []string) error {
 		return prefix.Invalid("cannot be set together with the name of a room")
 	}
 	return nil
+}
+
+// noteUnmatched says that a command has found no room, if it had a prefix. That is no failure, since a customer may have no
+// rooms yet. But a mistyped prefix must not look like a finished export.
+func (p program) noteUnmatched(prefix string) {
+	if prefix != "" {
+		fmt.Fprintf(p.Stderr, "weft: no room's id begins with %q: a prefix is no pattern, and an API key finds only its own rooms\n", prefix)
+	}
 }

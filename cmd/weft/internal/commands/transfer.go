@@ -70,7 +70,10 @@ func (p program) export() cli.Command {
 		if err == nil && len(ids) == 0 {
 			err = job.Leftovers(ctx, dir)
 		}
-		return t.end(err)
+		if err = t.end(err); err == nil && len(t.rooms)+t.files == 0 {
+			p.noteUnmatched(prefix)
+		}
+		return err
 	}}
 }
 
