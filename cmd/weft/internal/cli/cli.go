@@ -59,7 +59,7 @@ type Command struct {
 func (p *Program) Run(ctx context.Context, args []string, commands []Command) int {
 	err := p.dispatch(ctx, args, commands)
 	if err != nil && !errors.Is(err, ErrReported) {
-		fmt.Fprintf(p.Stderr, "weft: %s\n", strings.ReplaceAll(err.Error(), "\n", "; "))
+		fmt.Fprintf(p.Stderr, "weft: %s\n", strings.NewReplacer("\n", "; ", context.Canceled.Error(), "interrupted").Replace(err.Error()))
 	}
 	status, own := errors.AsType[ExitStatus](err)
 	switch {

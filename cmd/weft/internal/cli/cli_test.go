@@ -1,10 +1,23 @@
 package cli
 
 import (
+	"context"
+	"fmt"
 	"runtime/debug"
 	"strings"
 	"testing"
+
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
+
+func TestInterruptedCommandSaysSo(t *testing.T) {
+	var out strings.Builder
+	run := func(context.Context, settings.Sources) error { return fmt.Errorf("not all done: %w", context.Canceled) }
+	status := NewProgram(Build{}, nil, &out, &out).Run(t.Context(), []string{"job"}, []Command{{Name: "job", Run: run}})
+	if status != ExitFailed || out.String() != "weft: not all done: interrupted\n" {
+		t.Errorf("status %d, %q", status, out.String())
+	}
+}
 
 func TestEscape(t *testing.T) {
 	const kept = "é שלום 👩\u200d💻 \ufffd\tx\r\n"
