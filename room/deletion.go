@@ -10,8 +10,9 @@ import (
 	"github.com/weftsync/weft/internal/flow"
 )
 
-// A deletion takes up to twice the memory of its room: for the tombstones, and for their record in the log. It is never refused
-// for that, but on a node that lacks the memory it waits, before its room is loaded and again before it is applied.
+// A deletion takes up to twice the memory of its room: for the tombstones, and for their record in the log. On a node that
+// lacks the memory it waits, before its room is loaded and again before it is applied. It then goes ahead regardless, unless its
+// request has run out of time.
 
 // deletionPatience bounds each of these waits, so that both and the load fit into a request's time.
 const deletionPatience = 8 * time.Second

@@ -8,5 +8,8 @@ const (
 	perStored = 4
 )
 
+// IsLarge reports whether some work takes more memory than any small room.
+func IsLarge(bytes int) bool { return bytes > perStored*SmallRoom }
+
 // LoadedSize returns the maximum memory that a room of the given stored size takes once it is loaded.
 func LoadedSize(stored, maxDocument int) int { return min(perStored*stored, maxDocument) }

@@ -148,9 +148,7 @@ func (b *Budget) Occupy(bytes int) (release func()) {
 }
 
 // counts reports whether background work is large enough for a reservation.
-func (b *Budget) counts(bytes int) bool {
-	return b != nil && bytes > LoadedSize(SmallRoom, math.MaxInt)
-}
+func (b *Budget) counts(bytes int) bool { return b != nil && IsLarge(bytes) }
 
 // idle returns the most that a process without rooms and requests takes.
 func (b *Budget) idle() int64 { return min(max(b.limit/idleShare, idleBytes), b.limit/3) }

@@ -2,7 +2,6 @@ package owner
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
 
@@ -62,7 +61,7 @@ func (q *memoryQueue) loadOneAsVictim(refused []*waitingLoad, total usage) {
 // givesWay reports whether the load of a large room, for which only an operator's request waits, still lets other large
 // rooms leave first. Loading it, deleting it and archiving it each take its memory again, which the limit alone does not cover.
 func (q *memoryQueue) givesWay(w *waitingLoad) bool {
-	if w.partition.urgent.Load() || w.bytes <= budget.LoadedSize(budget.SmallRoom, math.MaxInt) || time.Since(w.since) >= givingWayTimeout {
+	if w.partition.urgent.Load() || !budget.IsLarge(w.bytes) || time.Since(w.since) >= givingWayTimeout {
 		return false
 	}
 	mayLeave := func(r roomUsage) bool { return r.bytes > int64(w.bytes/4) && (!r.open || r.away) }

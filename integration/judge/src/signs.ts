@@ -81,11 +81,16 @@ export function suppliedAfterTwoLosses({ key, field, actual, unchanged, returned
   return moments.slice(held.index + 1).some((other) => !other.lost && other.held?.snapshot.state[key] && lossesUpTo(other.held.index) !== lossesUpTo(held.index))
 }
 
+/** The last moment at which a component appeared in the room, apart from those that are lost. */
+function lastCreation(moments: readonly Moment[], key: string): Moment | undefined {
+  return moments.findLast(({ lost, view, parent }) => !lost && view[key] && !parent?.view[key])
+}
+
 /** The author's page has overridden a later copy of its lost entity, which a page of a lesser role had resent before one with `editorRole` returned. */
 export function authorOverrodeLaterCopy({ key, field, actual, expected, returned, answer, timeline }: RoomFinding, editorRole: string): boolean {
   const held = returned?.held
   if (!held || held.snapshot.authors?.[idOf(key)] !== returned.page.name || !equal(actual, answer?.[key]?.[field])) return false
-  const copy = timeline.moments.findLast(({ lost, view, parent }) => !lost && view[key] && !parent?.view[key])
+  const copy = lastCreation(timeline.moments, key)
   if (copy?.kind !== 'resync' || copy.role === 'teacher' || copy.role === editorRole || (copy.held?.index ?? 0) <= held.index) return false
   const editorReturned = timeline.moments.slice(copy.index).some(({ kind, role }) => kind === 'resync' && role === editorRole)
   return editorReturned && equal(expected, valueIn(copy.view, key, field))
@@ -94,7 +99,7 @@ export function authorOverrodeLaterCopy({ key, field, actual, expected, returned
 /** A teacher's page has not overridden a student's copy of a lost entity, whose author had returned with a role that may not edit. */
 export function authorCouldNotEdit({ key, field, expected, unchanged, returned, answer, timeline: { moments } }: RoomFinding): boolean {
   if (returned?.page.role !== 'teacher' || !unchanged || !equal(expected, answer?.[key]?.[field])) return false
-  const copy = moments.findLast(({ lost, view, parent }) => !lost && view[key] && !parent?.view[key])
+  const copy = lastCreation(moments, key)
   if (copy?.kind !== 'resync' || copy.role !== 'student') return false
   return moments.slice(copy.index).some(({ kind, role, author, snapshot }) => kind === 'resync' && role === 'cleaner' && snapshot.authors?.[idOf(key)] === author)
 }
