@@ -29,6 +29,9 @@ func TestIsTextOf(t *testing.T) {
 	for text, want := range map[string]bool{
 		document + "}":                     true,
 		document + `,"forgotten":[[1,2]]}`: true,
+		document + `,"forgotten":[[2,1]]}`: false,
+		document + "}x":                    false,
+		document:                           false,
 		"":                                 false,
 		document[:len(document)-1]:         false,
 		strings.Replace(document, `"x":1`, `"x":3`, 1) + "}":      false,

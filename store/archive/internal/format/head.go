@@ -221,14 +221,20 @@ func SameDocument(a, b *room.Snapshot) bool {
 	return reflect.DeepEqual(docs[0], docs[1])
 }
 
-// IsTextOf reports whether a stored text is that of a snapshot. It ignores the extras at the end, which the head replaces.
+// IsTextOf reports whether a stored text is that of a snapshot. The extras at its end need only be valid, since the head
+// replaces them.
 func IsTextOf(text []byte, s *room.Snapshot) bool {
 	bare, _ := s.WithExtras([]byte("{}")) // these extras are valid
 	want, got := sha256.New(), sha256.New()
 	n, _ := bare.WriteTo(want) // writing to a hash never fails
-	got.Write(text[:min(int(n)-1, len(text))])
+	end := min(int(n)-1, len(text))
+	got.Write(text[:end])
 	got.Write([]byte("}"))
-	return bytes.Equal(got.Sum(nil), want.Sum(nil))
+	if !bytes.Equal(got.Sum(nil), want.Sum(nil)) {
+		return false
+	}
+	_, err := s.WithExtras(append([]byte(`{"":null`), text[end:]...)) // the rest begins with a comma, or closes the object
+	return err == nil
 }
 
 // TextSum returns a hash of a snapshot's stored text.
