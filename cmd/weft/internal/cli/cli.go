@@ -59,7 +59,11 @@ type Command struct {
 func (p *Program) Run(ctx context.Context, args []string, commands []Command) int {
 	err := p.dispatch(ctx, args, commands)
 	if err != nil && !errors.Is(err, ErrReported) {
-		fmt.Fprintf(p.Stderr, "weft: %s\n", strings.NewReplacer("\n", "; ", context.Canceled.Error(), "interrupted").Replace(err.Error()))
+		text := strings.ReplaceAll(err.Error(), "\n", "; ")
+		if ctx.Err() != nil {
+			text = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted")
+		}
+		fmt.Fprintf(p.Stderr, "weft: %s\n", text)
 	}
 	status, own := errors.AsType[ExitStatus](err)
 	switch {

@@ -11,11 +11,15 @@ import (
 )
 
 func TestInterruptedCommandSaysSo(t *testing.T) {
-	var out strings.Builder
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
 	run := func(context.Context, settings.Sources) error { return fmt.Errorf("not all done: %w", context.Canceled) }
-	status := NewProgram(Build{}, nil, &out, &out).Run(t.Context(), []string{"job"}, []Command{{Name: "job", Run: run}})
-	if status != ExitFailed || out.String() != "weft: not all done: interrupted\n" {
-		t.Errorf("status %d, %q", status, out.String())
+	for want, ctx := range map[string]context.Context{"interrupted": interrupted, "context canceled": t.Context()} {
+		var out strings.Builder
+		status := NewProgram(Build{}, nil, &out, &out).Run(ctx, []string{"job"}, []Command{{Name: "job", Run: run}})
+		if status != ExitFailed || out.String() != "weft: not all done: "+want+"\n" {
+			t.Errorf("status %d, %q", status, out.String())
+		}
 	}
 }
 
