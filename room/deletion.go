@@ -14,7 +14,7 @@ import (
 // lacks the memory it waits, before its room is loaded and again before it is applied. It then goes ahead regardless, unless its
 // request has run out of time.
 
-// deletionPatience bounds each of these waits, so that both and the load fit into a request's time.
+// deletionPatience bounds each of these waits, so that a deletion whose turn has come fits into a request's time.
 const deletionPatience = 8 * time.Second
 
 // deletionLoadShare is the divisor of the memory limit that the large rooms which are being loaded for deletions may take.

@@ -75,6 +75,13 @@ func (s shell) notesUnmatchedPrefix(command string) {
 	}
 }
 
+func (s shell) findsRooms(command string) {
+	s.t.Helper()
+	if out := s.run(command + " 2>&1"); strings.Contains(out, "a prefix is no pattern") {
+		s.t.Errorf("%s prints %q", command, out)
+	}
+}
+
 func (s shell) usage(flags string) (u apiv1.Usage) {
 	s.t.Helper()
 	must(s.t, json.Unmarshal([]byte(s.run("weft usage --json "+flags)), &u))
@@ -187,6 +194,7 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 		copying.run(copyArchive + copyArchive + `weft archive verify --archive-url "$COPY"`)
 		copying.refuses(`weft archive copy --archive-url "$ARCHIVE" --to "$COPY" --prefix acme2/`, "another prefix")
 		sh.with("COPY=" + location(t)).notesUnmatchedPrefix(`weft archive copy --archive-url "$ARCHIVE" --to "$COPY"`)
+		sh.with("COPY=" + location(t)).findsRooms(`weft archive copy --archive-url "$ARCHIVE" --to "$COPY" --prefix acme/dr`)
 		moved := sh.at(startSite(t, weft, nodes, target))
 		moved.prints("weft rooms --deleted"+listIDs, "acme/old acme/plan-7")
 		moved.run("weft restore acme/old --version first; for room in old plan-7 draft; do weft files get acme/$room plan got; cmp got plan; done")
@@ -195,7 +203,7 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 
 	sh.notesUnmatchedPrefix("weft check")
 	sh.notesUnmatchedPrefix("weft export --dir none")
-	sh.prints("weft export --dir draft --prefix acme/dr 2>&1 >/dev/null", "") // which has only a file
+	sh.findsRooms("weft export --dir draft --prefix acme/dr") // which has only a file
 	sh.run(exportImport)
 	sh.at(other).prints("weft rooms"+listIDs, "acme/plan-7")
 	sh.at(other).run("weft files get acme/plan-7 plan got; weft files get acme/draft plan got")
@@ -222,4 +230,11 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 		t.Errorf("the other customer used %+v, and now uses %+v", neighbour, all)
 	}
 	sh.prints("weft delete --prefix acme2/ --yes; weft rooms"+listIDs, "rooms: 1 deleted")
+	if out := sh.run("weft delete --prefix acme2/ 2>&1"); !strings.Contains(out, "--erase takes too") {
+		t.Errorf("the deletion of deleted rooms prints %q", out)
+	}
+
+	sh.run(`curl -fsS -X PUT "$WEFT_API_URL/v1/rooms/plain%2Fplan"`) // which has no files
+	sh.findsRooms("weft export --dir plain --prefix plain/")
+	sh.findsRooms("weft check --prefix plain/")
 }

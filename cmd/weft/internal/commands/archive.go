@@ -155,7 +155,7 @@ func (p program) archiveCopy() cli.Command {
 		warnOfMissingWAL(ctx, a, p.Stderr)
 		w := p.newWalk("copied")
 		if err = w.end(a.CopyWith(ctx, c, o, w.each)); err == nil && w.last.Rooms+w.last.Objects == 0 {
-			p.noteUnmatched(o.Prefix)
+			p.noteUnmatched("copy", o.Prefix, false)
 		}
 		return err
 	})

@@ -93,7 +93,7 @@ func (c *checkRun) run(ctx context.Context, ids []string, prefix string) error {
 	}
 	if len(ids) == 0 {
 		c.progress.clear()
-		c.p.noteUnmatched(prefix)
+		c.p.noteUnmatched("check", prefix, true)
 	}
 	g, working := errgroup.WithContext(ctx)
 	g.SetLimit(maxConcurrentChecks)

@@ -49,7 +49,10 @@ func (d *deletion) byPrefix(ctx context.Context) error {
 		return fmt.Errorf("nothing was %sd, since the rooms cannot be listed: %w", d.verb(), err)
 	}
 	if len(sizes) == 0 {
-		d.p.noteUnmatched(d.prefix)
+		d.p.noteUnmatched(d.verb(), d.prefix, true)
+		if !d.erase {
+			fmt.Fprintln(d.p.Stderr, "weft: that leaves out deleted rooms and rooms that have only files, which --erase takes too")
+		}
 	} else if err := d.confirm(ctx, len(sizes)); err != nil {
 		return err
 	}

@@ -23,10 +23,15 @@ func checkPrefix(prefix *settings.Setting, named []string) error {
 	return nil
 }
 
-// noteUnmatched says that a command has found no room, if it had a prefix. That is no failure, since a customer may have no
+// noteUnmatched says that a command has found nothing to do, if it had a prefix. That is no failure, since a customer may have no
 // rooms yet. But a mistyped prefix must not look like a finished export.
-func (p program) noteUnmatched(prefix string) {
-	if prefix != "" {
-		fmt.Fprintf(p.Stderr, "weft: no room's id begins with %q: a prefix is no pattern, and an API key finds only its own rooms\n", prefix)
+func (p program) noteUnmatched(verb, prefix string, onServer bool) {
+	if prefix == "" {
+		return
 	}
+	hint := "a prefix is no pattern"
+	if onServer {
+		hint += ", and an API key finds only its own rooms"
+	}
+	fmt.Fprintf(p.Stderr, "weft: found nothing to %s with the prefix %q: %s\n", verb, prefix, hint)
 }

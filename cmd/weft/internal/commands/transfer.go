@@ -70,8 +70,8 @@ func (p program) export() cli.Command {
 		if err == nil && len(ids) == 0 {
 			err = job.Leftovers(ctx, dir)
 		}
-		if err = t.end(err); err == nil && len(t.rooms)+t.files == 0 {
-			p.noteUnmatched(prefix)
+		if err = t.end(err); err == nil && len(t.count)+t.files == 0 {
+			p.noteUnmatched("export", prefix, from.isServer())
 		}
 		return err
 	}}
