@@ -318,6 +318,18 @@ func TestDeletionOfASmallRoomOvertakesOneThatGivesWay(t *testing.T) {
 	})
 }
 
+func TestRoomThatFitsOpensWhileADeletionGivesWay(t *testing.T) {
+	budgeted(t, func(t *testing.T, a *admission) {
+		chargeRooms(a, usage{rooms: append(open(65*percent), roomUsage{bytes: 5 * percent})})
+		if after(loadPollInterval, enqueueDeletion(a, "large", 15*percent)) != nil {
+			t.Fatal("the deletion does not give way")
+		}
+		if got := a.admit("other", 2*percent); got != replog.Admitted {
+			t.Errorf("another room gets %v", got)
+		}
+	})
+}
+
 func TestRequiredLoadGoesAheadIfNoMemoryCanBeFreed(t *testing.T) {
 	for want, rooms := range map[time.Duration][]roomUsage{budget.Patience: nil, evictionTimeout: open(1)} {
 		virtual(t, func(t *testing.T, x *tenure) {

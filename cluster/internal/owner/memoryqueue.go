@@ -53,6 +53,7 @@ type waitingLoad struct {
 	refused   atomic.Bool       // the room does not fit, so its sessions are closed
 	refusedAt time.Time         // owned by the queue's run
 	moderated atomic.Bool       // an operator's request waits for it
+	givingWay atomic.Bool       // it is refused, and lets other rooms leave first: see [memoryQueue.givesWay]
 }
 
 // required reports whether the load must happen even if open rooms have to be closed for it.
@@ -145,7 +146,7 @@ func (q *memoryQueue) pause(d *partitionMemory, paused bool) {
 func (q *memoryQueue) hasPrecedence() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return slices.ContainsFunc(q.queue, func(w *waitingLoad) bool { return w.required() || !w.refused.Load() })
+	return slices.ContainsFunc(q.queue, func(w *waitingLoad) bool { return w.required() && !w.givingWay.Load() || !w.refused.Load() })
 }
 
 // run serves the queue until the context ends.
@@ -193,6 +194,7 @@ func (q *memoryQueue) dispatch() bool {
 	var refused []*waitingLoad
 	for _, w := range queue {
 		release, verdict := q.config.Memory.Reserve(b, w.bytes, func() int64 { return total.idle })
+		w.givingWay.Store(verdict == driver.Full && q.givesWay(w))
 		if verdict == driver.Granted {
 			q.grant(w, q.reservation(release, w.bytes))
 			continue

@@ -36,7 +36,7 @@ func (q *memoryQueue) loadOneAsVictim(refused []*waitingLoad, total usage) {
 	}
 	at := slices.IndexFunc(refused, func(w *waitingLoad) bool {
 		if w.required() {
-			return !q.givesWay(w)
+			return !w.givingWay.Load()
 		}
 		fits := driver.OverLimit(b, w.bytes) == 0 && (total.victims == 0 || b.Fits(w.bytes))
 		return fits && time.Since(w.refusedAt) >= victimDelay
