@@ -76,7 +76,8 @@ func newDraft(was *format.Head, u Update, m mode, changes []room.Change, lost *R
 	if seal {
 		d.Segments = append(d.Segments, format.Segment{Seq: d.Seq, Span: d.Inline})
 	}
-	snap := m != extend || len(d.Snapshots) == 0 || needsSnapshot(changes) || d.snapshotDue(u.Final, changes, now)
+	snap := m != extend || len(d.Snapshots) == 0 || needsSnapshot(changes) || d.snapshotDue(u.Final, changes, now) ||
+		s.Size() < was.Bytes && isMuchSmaller(s, d.Latest())
 	if snap {
 		d.Snapshots = slices.DeleteFunc(d.Snapshots, func(s format.Snapshot) bool { return s.Seq == d.Seq })
 		next := format.Snapshot{Seq: d.Seq, Timestamp: s.Timestamp(), Time: now}
@@ -130,6 +131,17 @@ func (d *draft) snapshotDue(final bool, changes []room.Change, now int64) bool {
 	isBulk := func(c room.Change) bool { return int64(len(c.Patches)) > max(latest.Size/parsedPerByte, minWeight) }
 	return latest.Seq < d.Seq && (final || d.Weight > max(latest.Size, minWeight) || slices.ContainsFunc(changes, isBulk) ||
 		len(d.SegmentsAfter(latest.Seq)) > rooms.MaxSegmentsBehind || meta.FromClock(now).Sub(meta.FromClock(latest.Time)) >= snapshotInterval)
+}
+
+// isMuchSmaller reports whether a document has lost a quarter since a large snapshot. Opening the room, or reading it back, would then
+// take far more memory than its size suggests.
+func isMuchSmaller(s *room.Snapshot, than format.Snapshot) bool {
+	bound := than.Size - than.Size/4
+	if than.Size <= minWeight || int64(s.Size()) >= bound {
+		return false
+	}
+	exact, _ := s.WriteTo(io.Discard) // which never fails
+	return exact < bound
 }
 
 // uploadStates adds the uploads for the changes that carry their resulting document. The uploads point into

@@ -130,6 +130,13 @@ func TestChangesAreRecordedInOrder(t *testing.T) {
 }
 
 func TestWhenASnapshotIsWritten(t *testing.T) {
+	loses := func(percent int) func(*Owner) {
+		return func(o *Owner) {
+			const part = 20 << 10
+			o.Patch(`{"a/note":{"_exists":true,"kept":%q,"lost":%q}}`, strings.Repeat("x", (100-percent)*part), strings.Repeat("x", percent*part))
+			o.Write().Patch(`{"a/note":{"lost":""}}`)
+		}
+	}
 	for name, test := range map[string]struct {
 		do        func(*Owner)
 		snapshots int
@@ -139,6 +146,8 @@ func TestWhenASnapshotIsWritten(t *testing.T) {
 		"a segment":         {func(o *Owner) { o.LargeEdit() }, 1, "edit edit"},
 		"heavy changes":     {func(o *Owner) { o.LargeEdit().Write().LargeEdit().LargeEdit().LargeEdit() }, 2, "edit edit edit edit edit"},
 		"one bulk change":   {func(o *Owner) { o.Edit(strings.Repeat("x", 3<<20)).Write().Edit(strings.Repeat("x", 2<<20)) }, 3, "edit edit edit"},
+		"a fifth smaller":   {loses(20), 2, "edit edit edit"},
+		"a third smaller":   {loses(33), 3, "edit edit edit"},
 		"the next day":      {func(o *Owner) { o.Now += meta.Clock(time.Unix(24*3600, 0)); o.Edit("b") }, 2, "edit edit"},
 		"a lost change":     {func(o *Owner) { o.Edit("b").Edit("c").Edit("d").Changes[1] = room.Change{} }, 2, "edit gap edit"},
 		"all changes lost":  {func(o *Owner) { o.Edit("b").Changes = nil }, 2, "edit gap"},
