@@ -72,10 +72,10 @@ func (a *admission) answer(room string, bytes int) replog.Admission {
 		return replog.MemoryBusy
 	}
 	r, verdict := a.memoryQueue.tryReserve(bytes)
-	switch verdict {
-	case driver.Busy:
+	switch {
+	case verdict == driver.Busy, verdict == driver.Full && a.memoryQueue.requestRecheck():
 		return replog.MemoryBusy
-	case driver.Full:
+	case verdict == driver.Full:
 		return replog.MemoryFull
 	}
 	a.admitted[room] = r

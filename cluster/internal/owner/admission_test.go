@@ -372,18 +372,41 @@ func TestBusyRoomRemainsAnEvictionCandidate(t *testing.T) {
 	})
 }
 
+// evictJustAfterCollection leaves a budget with a measure of memory that is mostly garbage.
+func evictJustAfterCollection(b *budget.Budget) {
+	document := make([]byte, testLimit)
+	b.Keep(budget.Documents, testLimit)
+	runtime.GC()
+	runtime.KeepAlive(document)
+	b.Keep(budget.Documents, -testLimit)
+	b.Look()
+}
+
 func TestEvictionJustAfterACollectionRefusesNoOtherRoom(t *testing.T) {
 	budgeted(t, func(t *testing.T, a *admission) {
-		b, document := a.config.Budget, make([]byte, testLimit)
-		b.Keep(budget.Documents, testLimit)
-		runtime.GC()
-		runtime.KeepAlive(document)
-		b.Keep(budget.Documents, -testLimit)
-		b.Look()
+		evictJustAfterCollection(a.config.Budget)
 		if r := <-enqueueLoad(a, "r", 1, replog.EditWaits); r.victim {
 			t.Error("the room is refused for garbage")
 		}
 	})
+}
+
+func TestJoinIsRefusedOnlyAfterMemoryIsMeasuredAnew(t *testing.T) {
+	for rooms, want := range map[int64]replog.Admission{0: replog.Admitted, 80 * percent: replog.MemoryFull} {
+		budgeted(t, func(t *testing.T, a *admission) {
+			documents := make([]byte, rooms)
+			defer runtime.KeepAlive(documents)
+			chargeRooms(a, usage{rooms: open(rooms)})
+			evictJustAfterCollection(a.config.Budget)
+			if got := a.admit("r", 1); got != replog.MemoryBusy || a.config.Memory.Refusing() {
+				t.Errorf("beside %d bytes of rooms, the first answer is %q", rooms, got)
+			}
+			synctest.Wait()
+			if got := a.admit("r", 1); got != want {
+				t.Errorf("beside %d bytes of rooms, the second answer is %q, want %q", rooms, got, want)
+			}
+		})
+	}
 }
 
 func TestVictimIsClosedOnlyWhileMemoryIsScarce(t *testing.T) {

@@ -19,6 +19,8 @@ const (
 	loadPollInterval = 250 * time.Millisecond
 	// minGCInterval limits the garbage collections that confirm a shortage.
 	minGCInterval = 5 * time.Second
+	// recheckValidity is how long a new measure of memory justifies refusals. It outlasts an edge's backoff.
+	recheckValidity = 2 * time.Second
 )
 
 var errLoadCanceled = errors.New("the load is no longer needed")
@@ -38,8 +40,11 @@ type memoryQueue struct {
 	collectedAt time.Time // when it last forced a garbage collection
 	movedAt     time.Time // when a load last left the queue
 
-	mu    sync.Mutex
-	queue []*waitingLoad // by priority; one per awaited room at most
+	recheckWanted atomic.Bool
+
+	mu          sync.Mutex
+	queue       []*waitingLoad // by priority; one per awaited room at most
+	recheckedAt time.Time
 }
 
 // waitingLoad is a room in a [memoryQueue].
@@ -153,9 +158,34 @@ func (q *memoryQueue) hasPrecedence() bool {
 func (q *memoryQueue) run(ctx context.Context) {
 	defer q.work.close()
 	for flow.Until(ctx, q.woken) {
-		for q.dispatch() && flow.Sleep(ctx, loadPollInterval, q.woken) {
+		for q.recheck(); q.dispatch() && flow.Sleep(ctx, loadPollInterval, q.woken); q.recheck() {
 		}
 	}
+}
+
+// requestRecheck has memory measured anew, since a shortage may only be garbage. That happens in the background, because a
+// partition must not wait. It reports false if the measure is recent, or if there is none.
+func (q *memoryQueue) requestRecheck() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.config.Budget.Live() == 0 || time.Since(q.recheckedAt) < recheckValidity {
+		return false
+	}
+	q.recheckWanted.Store(true)
+	q.wake()
+	return true
+}
+
+// recheck does what [memoryQueue.requestRecheck] has asked for.
+func (q *memoryQueue) recheck() {
+	if !q.recheckWanted.Load() {
+		return
+	}
+	q.config.Budget.Recheck()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.recheckedAt = time.Now()
+	q.recheckWanted.Store(false)
 }
 
 // inOrder returns the loads that may be granted, the required ones first.
