@@ -1,14 +1,9 @@
 // Tests src/draft.ts: several users type in one playground note at once, in a room where the last whole
 // text wins. Keystrokes, texts and acks arrive in random order.
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
-import { createRequire } from 'node:module'
 import test from 'node:test'
 
-const playground = new URL('../../cmd/weft/playground/', import.meta.url)
-const ts = createRequire(playground)('typescript')
-const source = await readFile(new URL('src/draft.ts', playground), 'utf8')
-const { outputText } = ts.transpileModule(source, { compilerOptions: { module: 'esnext', target: 'es2022' } })
+const source = new URL('../../cmd/weft/playground/src/draft.ts', import.meta.url)
 
 /** Seeded random numbers in [0, 1). */
 function randoms(seed) {
@@ -57,7 +52,7 @@ class Page {
 }
 
 test('letters typed at once stay, and deleted ones stay away', async () => {
-  const modules = await Promise.all([1, 2, 3].map((page) => import(`data:text/javascript,${encodeURIComponent(outputText)}#${page}`)))
+  const modules = await Promise.all([1, 2, 3].map((page) => import(`${source}?${page}`)))
   for (let seed = 0; seed < 4000; seed++) {
     const random = randoms(seed)
     const pick = (list) => list[Math.floor(random() * list.length)]

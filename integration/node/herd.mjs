@@ -18,7 +18,7 @@ const tabs = Number(process.env.HERD_CLIENTS)
 let began = Infinity // when all had tried once
 const count = { tried: 0, opened: 0, closed: 0 }
 
-// Node 20 has no WebSocket of its own.
+// Counts the published client's attempts.
 globalThis.WebSocket = class extends NodeWebSocket {
   constructor(url) {
     super(url)

@@ -199,10 +199,3 @@ await test('an event arrives in a tab without frames', async () => {
     assert.deepEqual(tab.events, [{ n: 1 }])
   }
 })
-
-await test('connect names a missing WebSocket', (t) => {
-  const { WebSocket } = globalThis
-  t.after(() => Object.assign(globalThis, { WebSocket }))
-  Object.assign(globalThis, { WebSocket: undefined })
-  assert.throws(() => connect(new CanvasStore({}), { url: 'ws://127.0.0.1/', room: 'board', getToken: () => null }), /global WebSocket.*Node 22/)
-})

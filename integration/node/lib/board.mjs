@@ -11,7 +11,7 @@ import { until } from './server.mjs'
  *  connect, and how its sockets closed. */
 export const traffic = new Map()
 
-// Node 20 has no built-in WebSocket. This one also records the traffic.
+// Records the published client's traffic.
 globalThis.WebSocket = class extends NodeWebSocket {
   constructor(url, protocols) {
     super(url, protocols)

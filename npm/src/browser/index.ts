@@ -17,10 +17,6 @@ provideRandomUUID() // the editor needs it as soon as it is imported
 
 /** Connects an initialized CanvasStore that has neither the option `websocket` nor `persistence`. */
 export function connect(store: object, options: Options): Room {
-  if (typeof WebSocket === 'undefined')
-    throw new TypeError(
-      'weft: connect() needs the global WebSocket; use Node 22 or later, or set globalThis.WebSocket to that of the package ws',
-    )
   const client = new Client(store, { ...options }, browserPlatform())
   return {
     getSnapshot: () => client.state,

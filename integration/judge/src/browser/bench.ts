@@ -12,9 +12,6 @@ import type { Ids } from './canvas'
 import { clock } from './clock'
 import { memoryDisk, promises } from './module'
 
-// `connect` needs this global, which Node 20 lacks. The tabs get their sockets from their platform.
-globalThis.WebSocket ??= class {} as never
-
 export async function pass(milliseconds: number): Promise<void> {
   for (let left = milliseconds; left >= 0; left -= 50) {
     clock.advance(Math.min(left, 50))
