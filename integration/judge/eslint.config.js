@@ -1,6 +1,7 @@
 import js from '@eslint/js'
+import { defineConfig } from 'eslint/config'
 import ts from 'typescript-eslint'
 
-export default ts.config({ ignores: ['dist', 'eslint.config.js'] }, js.configs.recommended, ts.configs.recommendedTypeChecked, {
+export default defineConfig({ ignores: ['dist', 'eslint.config.js'] }, js.configs.recommended, ts.configs.recommendedTypeChecked, {
   languageOptions: { parserOptions: { projectService: true } },
 })

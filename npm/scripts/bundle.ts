@@ -18,7 +18,7 @@ const { metafile } = buildSync({
   bundle: true,
   platform: 'node',
   format: 'esm',
-  target: 'node20',
+  target: 'node26',
   external: Object.keys(manifestIn('.').dependencies),
   metafile: true,
 })

@@ -5,10 +5,12 @@ import { buildSync, transformSync } from 'esbuild'
 
 const onlyForCommand = /^(aliases|cli|mcp|modules|schema)\b/
 
+const withCommonJsImports = (path: string): string => readFileSync(path, 'utf8').replace(/(['"]\.\.?\/[\w./-]+)\.js(?=['"])/g, '$1.cjs')
+
 for (const name of readdirSync('dist', { recursive: true, encoding: 'utf8' })) {
   if (onlyForCommand.test(name) || !name.includes('.')) continue
   const path = `dist/${name}`
-  const text = readFileSync(path, 'utf8').replace(/(['"]\.\.?\/[\w./-]+)\.js(?=['"])/g, '$1.cjs')
+  const text = withCommonJsImports(path)
   if (name.endsWith('.d.ts')) writeFileSync(path.replace(/ts$/, 'cts'), text)
   if (name.endsWith('.js'))
     writeFileSync(
@@ -17,13 +19,20 @@ for (const name of readdirSync('dist', { recursive: true, encoding: 'utf8' })) {
     )
 }
 
-// node-diff3 is only an ES module, so the copy of the file that needs it has it inside.
-const banner = { js: `/*! This file includes node-diff3.\n\n${readFileSync('node_modules/node-diff3/LICENSE.md', 'utf8')}*/` }
-buildSync({
-  entryPoints: ['dist/browser/text/diff.js'],
-  outfile: 'dist/browser/text/diff.cjs',
-  bundle: true,
-  format: 'cjs',
-  platform: 'node',
-  banner,
-})
+// These packages are only ES modules, which Jest cannot require, so the copy of the file that needs one has it inside.
+for (const [file, name, licence] of [
+  ['browser/text/diff', 'node-diff3', 'LICENSE.md'],
+  ['bytes', '@noble/hashes', 'LICENSE'],
+  ['follow', 'eventsource-parser', 'LICENSE'],
+]) {
+  const path = `dist/${file}`
+  buildSync({
+    stdin: { contents: withCommonJsImports(`${path}.js`), resolveDir: '.' },
+    outfile: `${path}.cjs`,
+    bundle: true,
+    external: ['*.cjs'],
+    format: 'cjs',
+    platform: 'node',
+    banner: { js: `/*! This file includes ${name}.\n\n${readFileSync(`node_modules/${name}/${licence}`, 'utf8')}*/` },
+  })
+}

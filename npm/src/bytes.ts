@@ -1,7 +1,7 @@
 // Encodings and signatures without Node's modules, which an edge runtime lacks. Web Crypto would make them asynchronous.
 
-import { hmac } from '@noble/hashes/hmac'
-import { sha256 } from '@noble/hashes/sha2'
+import { hmac } from '@noble/hashes/hmac.js'
+import { sha256 } from '@noble/hashes/sha2.js'
 
 export const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text)
 
@@ -18,9 +18,11 @@ export function fromBase64(text: string): Uint8Array {
   }
 }
 
+const bytesOf = (data: string | Uint8Array): Uint8Array => (typeof data === 'string' ? utf8(data) : data)
+
 /** Returns the HMAC-SHA256 of the joined parts. Text counts as UTF-8. */
 export const sign = (key: string | Uint8Array, ...parts: (string | Uint8Array)[]): Uint8Array =>
-  parts.reduce((mac, part) => mac.update(part), hmac.create(sha256, key)).digest()
+  parts.reduce((mac, part) => mac.update(bytesOf(part)), hmac.create(sha256, bytesOf(key))).digest()
 
 /** Compares in a time that does not reveal where the signatures differ. */
 export function sameSignature(expected: string, given: string): boolean {

@@ -15,13 +15,13 @@ export interface FollowInput {
 const idleTimeout = 45_000
 
 /** Another server may answer with a page, in which no event would ever come. */
-function streamOf({ headers, body, status }: Response): ReadableStream<Uint8Array> {
+function streamOf({ headers, body, status }: Response): ReadableStream<Uint8Array<ArrayBuffer>> {
   if (body && headers.get('Content-Type')?.startsWith('text/event-stream')) return body
   throw new WeftError("the answer is not a stream of events: is url that of Weft's API?", status)
 }
 
 /** Yields a stream's events until it ends, breaks or falls silent. */
-async function* events(body: ReadableStream<Uint8Array>, connection: AbortController): AsyncGenerator<EventSourceMessage> {
+async function* events(body: ReadableStream<Uint8Array<ArrayBuffer>>, connection: AbortController): AsyncGenerator<EventSourceMessage> {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader()
   // In Deno, an abort does not always end a read that is under way.
   const cancel = () => void reader.cancel().catch(() => {})

@@ -71,7 +71,7 @@ await test('the packed package', { concurrency: true }, async (t) => {
     for (const platform of platforms) writeFileSync(join(app, platform), `#!/bin/sh\necho ${platform}\n`)
     await shell(
       '.',
-      `jiti scripts/pack.ts ${layout} v1.2.3 '${app}/vendor' ${platforms.map((platform) => `'${platform}=${app}/${platform}'`).join(' ')}`,
+      `node scripts/pack.ts ${layout} v1.2.3 '${app}/vendor' ${platforms.map((platform) => `'${platform}=${app}/${platform}'`).join(' ')}`,
     )
     writeFileSync(join(app, 'package.json'), '{}')
     writeFileSync(

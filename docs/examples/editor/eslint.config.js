@@ -2,6 +2,7 @@ import css from '@eslint/css'
 import js from '@eslint/js'
 import tscompat from '@koddsson/eslint-plugin-tscompat'
 import compat from 'eslint-plugin-compat'
+import { defineConfig } from 'eslint/config'
 import { createRequire } from 'node:module'
 import ts from 'typescript-eslint'
 
@@ -17,7 +18,7 @@ const newerStatics = Object.entries(createRequire(import.meta.url)('@mdn/browser
     .map((name) => ({ object, property: name.replace('_static', ''), message: `One of ${browsers.join(', ')} lacks it.` })),
 )
 
-export default ts.config(
+export default defineConfig(
   { ignores: ['dist', 'eslint.config.js'] },
   { files: ['**/*.ts'], extends: [js.configs.recommended, ts.configs.recommendedTypeChecked], languageOptions: { parserOptions: { projectService: true } } },
   {

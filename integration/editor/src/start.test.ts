@@ -83,7 +83,7 @@ await test('docs/start.md leads to two pages in sync', { timeout: 600_000 }, asy
 
   await t.test("the page's code has the right types", async () => {
     const types = JSON.stringify(resolve('node_modules/@types'))
-    await shell(`node ${JSON.stringify(resolve('node_modules/typescript/bin/tsc'))} --noEmit --strict --exactOptionalPropertyTypes --noUncheckedIndexedAccess --skipLibCheck --checkJs --target es2023 --module preserve --typeRoots ${types} --types node *.ts write.js`)
+    await shell(`node ${JSON.stringify(resolve('node_modules/@typescript/native/bin/tsc'))} --noEmit --strict --exactOptionalPropertyTypes --noUncheckedIndexedAccess --skipLibCheck --checkJs --target es2023 --module preserve --typeRoots ${types} --types node *.ts write.js`)
   })
   cpSync('../../npm/test', join(cwd, 'test'), { recursive: true })
   for (const name of ['library', 'editor', 'command']) await t.test(`the package's ${name}`, async () => void (await shell(`node_modules/.bin/jiti test/${name}.test.ts`)))

@@ -61,7 +61,7 @@ export function parse(file: string, content: string): Plot {
       else if (text.startsWith('mode ')) mode = modeNamed(text.slice(5).trim())
       else throw new Error('a story begins with its mode, such as "mode single"')
     } catch (error) {
-      throw new Error(`${file}:${i + 1}: ${(error as Error).message}`)
+      throw new Error(`${file}:${i + 1}: ${(error as Error).message}`, { cause: error })
     }
   }
   if (!mode || lines.length === 0) throw new Error(`${file}: the story has no moves`)

@@ -137,7 +137,7 @@ export class WorldWriter {
     const old = this.#wanted.get(key)
     const waited = this.#waiting.get(key) ?? 0
     this.#waiting.delete(key)
-    let data = old
+    let data: typeof old
     try {
       data = this.view(key)
       if (isSingleton(key)) {

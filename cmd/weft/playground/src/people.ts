@@ -27,7 +27,7 @@ export class People {
     panel.addEventListener('keydown', (e) => {
       if (e.key === 'Escape' || (e.key === 'Enter' && e.target === input)) this.open(false)
     })
-    button.addEventListener('click', () => this.open(panel.hidden))
+    button.addEventListener('click', () => this.open(Boolean(panel.hidden)))
     addEventListener('pointerdown', (e) => {
       if (e.target instanceof Node && !panel.contains(e.target) && !button.contains(e.target)) this.open(false)
     })
