@@ -201,7 +201,8 @@ await test("the manual's recipes", async (t) => {
     const { root } = await serve(t, [], { 'app.ts': appModule(''), 'useBoard.ts': recipe('useBoard.ts'), 'Board.ts': script })
     appendFileSync(join(root, 'Board.ts'), 'declare function defineProps<Props>(): Props')
     const options = '--noEmit --strict --exactOptionalPropertyTypes --skipLibCheck --target es2023 --module preserve --types react'
+    const viteTypes = join(repository, 'integration/editor/node_modules/vite/client.d.ts') // they declare style sheets
     const tsc = join(repository, 'integration/editor/node_modules/@typescript/native/bin/tsc')
-    await promisify(execFile)(process.execPath, [tsc, ...options.split(' '), 'useBoard.ts', 'Board.ts'], { cwd: root }).catch(({ stdout }: { stdout: string }) => assert.fail(stdout))
+    await promisify(execFile)(process.execPath, [tsc, ...options.split(' '), viteTypes, 'useBoard.ts', 'Board.ts'], { cwd: root }).catch(({ stdout }: { stdout: string }) => assert.fail(stdout))
   })
 })
