@@ -8,6 +8,7 @@ import { eventually } from './eventually'
 import { keysOf, startExample } from './example'
 import { Person, type Point } from './person'
 import type { Components } from './probe'
+import { countStored } from './stored'
 
 const room = 'class'
 
@@ -59,6 +60,8 @@ await test('unsaved work on a shared computer', async (t) => {
     }
     assert.equal((await words(page))[0].split('\n').length, 2, 'each key has a line')
     await sam.sendAll()
+    // An answered edit stays stored until the next copy of the board is. Before that, a logout would send it again.
+    await eventually(async () => assert.equal(await page.evaluate(countStored, 'edits' as const), 0))
     await page.screenshot({ path: '../screenshots/class-role.png' })
     await sam.reload()
     const [text, ...others] = await words(page)

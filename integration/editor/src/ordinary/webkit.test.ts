@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { eventually } from '../eventually'
+import { countStored } from '../stored'
 import { pastePhoto } from './camera'
 import { Line } from './line'
 import type { Visit } from './page'
@@ -12,15 +13,6 @@ import { openWebKit } from './webkit'
 
 /** WebDriver's name for the key. */
 const endKey = '\ue010'
-
-/** Runs in the page. */
-async function countStoredUploads(): Promise<number> {
-  const resultOf = <T>(request: IDBRequest<T>) => new Promise<T>((resolve) => (request.onsuccess = () => resolve(request.result)))
-  const database = await resultOf(indexedDB.open('@weftsync/weft'))
-  const keys = await resultOf(database.transaction('rooms').objectStore('rooms').getAllKeys())
-  database.close()
-  return (keys as string[]).filter((key) => key.includes('/uploads/')).length
-}
 
 void test('in WebKit, words and photos outlast an outage and a reload', async (t) => {
   const room = 'webkit'
@@ -57,7 +49,7 @@ void test('in WebKit, words and photos outlast an outage and a reload', async (t
   await tab.type(' today')
   await tab.run(pastePhoto)
   await seesPhotos(2)
-  await eventually(async () => assert.equal(await tab.run(countStoredUploads), 1))
+  await eventually(async () => assert.equal(await tab.run(countStored, 'uploads'), 1))
   await eventually(async () => assert.equal((await state())?.persistent, true))
 
   await tab.reload()
