@@ -61,7 +61,7 @@ WHY_NO_DOCKER = $$(case $$(type -P docker && docker version 2>&1) in ('') echo '
 
 .PHONY: test
 test: ## run the Go tests, the published client, the judge and a real cluster (needs Go, Node)
-	@command -v go >/dev/null || { echo 'Go 1.26 or later is needed in the PATH.' >&2; exit 1; }
+	@command -v go >/dev/null || { echo 'Go 1.27 or later is needed in the PATH.' >&2; exit 1; }
 	@$(INSTALL) --check node npm
 	@cluster=$$($(CLUSTER_STAGE)) status=0; \
 	$(REDIS_PATH) integration/stages.sh "build test-linker test-short test-engine test-client $$cluster" -- "test-judge test-merge" || status=$$?; \

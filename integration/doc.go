@@ -1,7 +1,7 @@
 // Package integration tests the Weft binary against the published canvas-store packages (the npm
 // server and the npm client) and a real browser.
 //
-// It is a separate module because its tests need more than Go: Node 20 or later, the npm packages
+// It is a separate module because its tests need more than Go: Node 26 or later, the npm packages
 // pinned in node/package.json, Chromium, Redis and Prometheus. Run `make test-deps` in the
 // repository root to install them. A missing dependency fails the tests.
 //

@@ -21,7 +21,7 @@ describe() {
   etcd) debian=etcd-server least=3.4 ;;
   gcc) debian='gcc libc6-dev' ;;
   ip) debian=iproute2 ;;
-  node) debian=nodejs least=20.19 ;;
+  node) debian=nodejs least=26.0 ;;
   noto-fonts) debian='fontconfig fonts-noto-core fonts-noto-cjk' ;;
   postgres) debian=postgresql ;;
   redis-server) debian='redis-server redis-tools' least=6.2 ;;
@@ -33,7 +33,7 @@ describe() {
   coredns) conda=coredns least=1.8.4 ;;
   docker-compose) conda=docker-compose least=5.5 ask=version ;;
   fake-gcs-server) module=github.com/fsouza/fake-gcs-server exact=1.56.1 ask=-help ;;
-  golangci-lint) conda=golangci-lint exact=2.12.2 module=github.com/golangci/golangci-lint/v2/cmd/golangci-lint ;;
+  golangci-lint) module=github.com/golangci/golangci-lint/v2/cmd/golangci-lint exact=2.16.0 ;; # it must be built with the Go that it checks
   helm) conda=kubernetes-helm least=4.2 ask=version ;;
   kubectl) conda=kubernetes-client least=1.34 ask='version --client' ;;
   kube*) conda=kubernetes-server least=1.34 ;;
@@ -145,7 +145,7 @@ for program in $programs; do
   advice="let Go or npm download $module$npm"
   [ -z "$conda" ] || advice="install micromamba, which fetches $conda from conda-forge"
   [ -z "$debian" ] || advice="on Debian: sudo apt-get install $debian"
-  # Debian 12 has Node 18, and its npm package brings that Node too.
+  # Debian's Node is too old, and its npm package brings that Node too.
   if [[ $program =~ ^(node|npm)$ ]]; then advice='install a current Node, which includes npm, from https://nodejs.org/en/download'; fi
   if [ "$program" = redis-server ] && type -P redis-server >/dev/null && ! type -P redis-cli >/dev/null; then wanted=redis-cli; fi
   echo "$wanted is missing: put it in the PATH, or $advice" >&2

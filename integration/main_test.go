@@ -45,7 +45,7 @@ var (
 	node = sync.OnceValues(func() (string, error) {
 		path, err := exec.LookPath("node")
 		if err != nil {
-			return "", errors.New("node is not on the PATH: install Node 20 or later, then run `make test-deps`")
+			return "", errors.New("node is not on the PATH: install Node 26 or later, then run `make test-deps`")
 		}
 		if _, err := os.Stat("node/node_modules/@woven-ecs/canvas-store-server"); err != nil {
 			return "", errors.New("the npm packages in integration/node are not installed: run `make test-deps`")

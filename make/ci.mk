@@ -27,7 +27,7 @@ KUBE_PROGRAMS := kube-apiserver kube-controller-manager kube-scheduler kubelet k
 
 .PHONY: programs
 programs: ## install the programs of `make test-long` from Debian and conda-forge
-	$(INSTALL) busybox caddy chromium curl docker docker-compose firefox-esr gcc golangci-lint haproxy nginx openssl pgbouncer postgres \
+	$(INSTALL) busybox caddy chromium curl docker docker-compose firefox-esr gcc haproxy nginx openssl pgbouncer postgres \
 	  prometheus traefik WebKitWebDriver Xvfb $(KUBE_PROGRAMS)
 
 .PHONY: release-programs

@@ -1,7 +1,7 @@
 ##@ Tests of the binary, with clients and browsers
 
 .PHONY: test-client
-test-client: build $(NODE_TESTS)/node_modules/.package-lock.json $(PLAYGROUND)/node_modules/.package-lock.json ## test the binary against the published client and server
+test-client: build $(NODE_TESTS)/node_modules/.package-lock.json ## test the binary against the published client and server
 	$(INTEGRATION_TEST) -parallel $(AT_ONCE) -skip $(WITH_REDIS)'|'$(WITH_TOOLS)'|'$(ORDINARY)'|'$(ATTACKS) $$(go list ./... | grep -vE '/(balancers|helmupgrade|monitoring)$$')
 
 .PHONY: test-cluster

@@ -18,12 +18,12 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           cache-dependency-path: '**/go.sum'
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - name: The tag is the version
         run: test "$(make -s version)" = "$GITHUB_REF_NAME"
       - run: make test-reproducible test-install release

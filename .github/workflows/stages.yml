@@ -50,12 +50,12 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           cache-dependency-path: '**/go.sum'
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - run: .ci/run "$PROGRAMS" build-shared "$STAGE"
         env:
           PROGRAMS: ${{ inputs.programs }}

@@ -22,7 +22,7 @@ func startClients(t testing.TB, limit time.Duration, script string, env ...strin
 	t.Helper()
 	node, err := exec.LookPath("node")
 	if err != nil {
-		t.Fatal("node is not on the PATH: install Node 20 or later, then run `make test-deps`")
+		t.Fatal("node is not on the PATH: install Node 26 or later, then run `make test-deps`")
 	}
 	if _, err := os.Stat("../node/node_modules/@woven-ecs/canvas-store"); err != nil {
 		t.Fatal("the npm packages in integration/node are not installed: run `make test-deps`")

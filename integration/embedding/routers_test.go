@@ -10,7 +10,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 	"github.com/go-chi/chi/v5"
-	"github.com/labstack/echo/v4"
+	"github.com/labstack/echo/v5"
 
 	"github.com/weftsync/weft"
 	"github.com/weftsync/weft/authz"
@@ -52,14 +52,14 @@ var routers = map[string]struct {
 	"echo": {
 		func(sync http.Handler) http.Handler {
 			r := echo.New()
-			r.GET("/orgs/:org/sync", func(c echo.Context) error {
+			r.GET("/orgs/:org/sync", func(c *echo.Context) error {
 				sync.ServeHTTP(c.Response(), c.Request().WithContext(context.WithValue(c.Request().Context(), routerKey{}, c)))
 				return nil
 			})
-			r.GET("/orgs/:org/boards", func(echo.Context) error { return nil })
+			r.GET("/orgs/:org/boards", func(*echo.Context) error { return nil })
 			return r
 		},
-		func(ctx context.Context) string { return ctx.Value(routerKey{}).(echo.Context).Param("org") },
+		func(ctx context.Context) string { return ctx.Value(routerKey{}).(*echo.Context).Param("org") },
 	},
 }
 

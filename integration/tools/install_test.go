@@ -54,11 +54,7 @@ func testGoInstall(t *testing.T, env []string) {
 		t.Fatal(err)
 	}
 	write(t, dir, "client.mjs", html.UnescapeString(find(t, `(?s)<pre id="client">(.*?)</pre>`, page))+"\nconsole.error('drawn')\n")
-	node := []string{"node", "client.mjs"}
-	if output(t, exec.Command("node", "-p", "typeof WebSocket")) == "undefined\n" {
-		node = []string{"node", "--experimental-websocket", "client.mjs"}
-	}
-	start(t, dir, "drawn", node...)
+	start(t, dir, "drawn", "node", "client.mjs")
 	deadline := time.Now().Add(time.Minute)
 	for tick := time.Tick(50 * time.Millisecond); !strings.Contains(get(t, admin+"/v1/rooms/my-room/document"), `"Hello"`); {
 		if (<-tick).After(deadline) {

@@ -1,10 +1,10 @@
 package apiv1
 
 import (
+	"encoding/json/v2"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/go-json-experiment/json"
 )
 
 // History is a page of a room's history.

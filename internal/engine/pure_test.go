@@ -14,9 +14,9 @@ import (
 func TestEngineIsPure(t *testing.T) {
 	const weft = "github.com/weftsync/weft/"
 	computing := []string{
-		"bytes", "cmp", "crypto/sha256", "database/sql/driver", "encoding/base64", "encoding/binary", "encoding/json", "errors", "fmt", "hash/crc32", "io", "iter", "maps", "math", "slices",
-		"strconv", "strings", "sync", "sync/atomic", "time", "unicode/utf16", "unicode/utf8", "unique",
-		"github.com/cespare/xxhash/v2", "github.com/go-json-experiment/json/jsontext",
+		"bytes", "cmp", "crypto/sha256", "database/sql/driver", "encoding/base64", "encoding/binary", "encoding/json", "encoding/json/jsontext", "errors", "fmt",
+		"hash/crc32", "io", "iter", "maps", "math", "slices", "strconv", "strings", "sync", "sync/atomic", "time", "unicode/utf16", "unicode/utf8", "unique",
+		"github.com/cespare/xxhash/v2",
 		weft + "internal/jsonequal", weft + "internal/jsonid", weft + "internal/pieces", weft + "internal/usertext", weft + "internal/wire",
 	}
 	ofTime := []string{"Duration", "Time", "UnixMicro", "Microsecond", "Second", "Minute", "Hour"}

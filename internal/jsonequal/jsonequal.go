@@ -3,9 +3,8 @@ package jsonequal
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"math/big"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Values reports whether two JSON texts are the same value, whatever their spacing, escapes, member

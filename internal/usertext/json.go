@@ -2,11 +2,10 @@ package usertext
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // NewJSONDecoder returns a decoder of decoded text that is as lenient as JavaScript: it accepts

@@ -5,13 +5,12 @@ import (
 	"compress/gzip"
 	"context"
 	stdjson "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"io"
 	"net/http"
 	"time"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/cost"

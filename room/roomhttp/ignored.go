@@ -1,9 +1,8 @@
 package roomhttp
 
 import (
+	"encoding/json/jsontext"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/engine/meta"

@@ -2,12 +2,11 @@ package roomhttp
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/usertext"
 )

@@ -1,14 +1,13 @@
 package roomhttp
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/cost"
 )

@@ -2,11 +2,10 @@ package roomhttp
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"maps"
 	"slices"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/jsonequal"
 	"github.com/weftsync/weft/internal/pieces"

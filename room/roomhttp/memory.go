@@ -3,11 +3,10 @@ package roomhttp
 import (
 	"bytes"
 	"context"
+	"encoding/json/jsontext"
 	"errors"
 	"net/http"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/cost"

@@ -2,12 +2,12 @@ package roomhttp
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"net/http"
 	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/cost"

@@ -1,11 +1,10 @@
 package roomhttp
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"net/http"
 	"slices"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/roomfile"

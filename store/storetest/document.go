@@ -2,12 +2,11 @@ package storetest
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/wire"

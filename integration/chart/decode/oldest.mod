@@ -1,6 +1,6 @@
 module github.com/weftsync/weft/integration/chart/decode
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring v0.74.0

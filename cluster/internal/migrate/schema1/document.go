@@ -2,11 +2,10 @@ package schema1
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"iter"
 	"slices"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	enginedoc "github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/wire"
