@@ -66,7 +66,7 @@ func embed(t *testing.T, c weft.Config, middleware func(http.ResponseWriter) htt
 		}
 	})}
 	go web.Serve(e.listener)
-	t.Cleanup(func() { _ = web.Close() })
+	t.Cleanup(func() { _ = web.Shutdown(context.Background()) }) // it waits for the connections, which may linger
 	return e
 }
 
