@@ -13,8 +13,10 @@ import (
 )
 
 const (
-	hash    = "xxhash64"
-	library = "buraksezer/consistent v1.0.0" // v0.10 places members elsewhere
+	hash = "xxhash64"
+	// placement names the first version of the library that places members as today's does. Redis
+	// stores it, so it changes only if the owners do.
+	placement = "buraksezer/consistent v1.0.0"
 )
 
 // replication is the number of ring points per member, keyed by the format version that introduced
@@ -48,7 +50,7 @@ func Parameters(version int) map[string]string {
 		"replication":    strconv.Itoa(replicationOf(version)),
 		"load":           strconv.FormatFloat(loadOf(version), 'f', -1, 64),
 		"hash":           hash,
-		"ring":           library,
+		"ring":           placement,
 	}
 }
 

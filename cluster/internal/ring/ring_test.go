@@ -1,9 +1,9 @@
 package ring
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -51,6 +51,19 @@ func TestRingIsDeterministic(t *testing.T) {
 	}
 	if s := strings.Join(got, ""); s != "210000110002" {
 		t.Errorf("the owners of partitions 0 to 11 among three nodes are %s, were 210000110002", s)
+	}
+}
+
+// The digest is that of the library's version that Parameters names. A cluster must not mix placements.
+func TestLibraryPlacesMembersAsParametersSay(t *testing.T) {
+	digest := sha256.New()
+	for _, version := range []int{1, format.Packed} {
+		for n := 1; n <= 50; n++ {
+			digest.Write([]byte(strings.Join(New(nodeNames(n), version).owners[:], " ")))
+		}
+	}
+	if got := fmt.Sprintf("%x", digest.Sum(nil)[:8]); got != "9984a2b3adc138e7" {
+		t.Errorf("the owners have the digest %s, which is not that of %s", got, placement)
 	}
 }
 
@@ -141,13 +154,6 @@ func TestRingParameters(t *testing.T) {
 	}
 	if before, after := Parameters(format.Packed - 1)["load"], Parameters(format.Packed)["load"]; before != "1.25" || after != "1.05" {
 		t.Errorf("the bound goes from %s to %s", before, after)
-	}
-	mod, err := os.ReadFile("../../../go.mod")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !strings.Contains(string(mod), "github.com/"+library) {
-		t.Errorf("go.mod does not have version %s: a cluster must not mix versions", library)
 	}
 }
 
