@@ -28,7 +28,7 @@ describe() {
   WebKitWebDriver) debian=webkit2gtk-driver ;;
   Xvfb) debian=xvfb ;;
   wine) debian='wine wine64' ;;
-  azurite-blob) npm=azurite exact=3.35.0 ;;
+  azurite-blob) npm=azurite exact=3.38.0 ;;
   caddy) conda=caddy least=2.11 ask=version ;;
   coredns) conda=coredns least=1.8.4 ;;
   docker-compose) conda=docker-compose least=5.5 ask=version ;;
@@ -40,7 +40,7 @@ describe() {
   nginx) conda=nginx least=1.30 ask=-v folder=sbin ;; # Debian's cannot follow a name to a new address
   traefik) conda=traefik least=3.7 ask=version ;;
   valkey-server) conda=valkey-server least=9.1 ;;
-  versitygw) module=github.com/versity/versitygw/cmd/versitygw exact=1.8.0 ;;
+  versitygw) module=github.com/versity/versitygw/cmd/versitygw exact=1.12.0 ;;
   weed) conda=seaweedfs exact=4.18 ask=version digits='[0-9]+\.[0-9]+' ;;
   *) echo "install.sh does not know $1" >&2 && exit 2 ;;
   esac

@@ -227,10 +227,10 @@ func TestClusterLeavesNothingBehind(t *testing.T) {
 		return left <= 5 // allow for the test's own connection
 	})
 	iter := c.db.Scan(t.Context(), 0, c.key("n:*"), 1000).Iterator()
-	for iter.Next(t.Context()) {
-		ttl, err := c.db.PTTL(t.Context(), iter.Val()).Result()
-		if err != nil || ttl < 0 || !strings.HasSuffix(iter.Val(), ":meta") {
-			t.Errorf("%s is left, for %v, %v", iter.Val(), ttl, err)
+	for key := range iter.Vals(t.Context()) {
+		ttl, err := c.db.PTTL(t.Context(), key).Result()
+		if err != nil || ttl < 0 || !strings.HasSuffix(key, ":meta") {
+			t.Errorf("%s is left, for %v, %v", key, ttl, err)
 		}
 	}
 }

@@ -246,11 +246,11 @@ func testClusterTokenRefresh(c *nodes) {
 	// Only the authorizer sees tokens.
 	iter := c.db.Scan(c.Context(), 0, c.key("*"), 1000).Iterator()
 	keys := 0
-	for iter.Next(c.Context()) {
+	for key := range iter.Vals(c.Context()) {
 		keys++
-		dump, err := c.db.Dump(c.Context(), iter.Val()).Result()
+		dump, err := c.db.Dump(c.Context(), key).Result()
 		if err == nil && strings.Contains(dump, "secret-") {
-			c.Errorf("%s has a token", iter.Val())
+			c.Errorf("%s has a token", key)
 		}
 	}
 	if keys == 0 || iter.Err() != nil {

@@ -105,9 +105,9 @@ func TestScan(t *testing.T) {
 	for in, want := range map[string][]int64{
 		`{"a":{"sentAt":123}}`:                               {123},
 		`{"a":{"sentAt":1,"x":2},"b":{"x":[1],"sentAt":20}}`: {1, 20},
-		`{"sentAt":}`:  nil,
-		`{"sentAt":`:   nil,
-		`{"sentat":3}`: nil,
+		`{"sentAt":}`:                                        nil,
+		`{"sentAt":`:                                         nil,
+		`{"sentat":3}`:                                       nil,
 	} {
 		if got := tags(nil, []byte(in)); !slices.Equal(got, want) {
 			t.Errorf("tags(%s) = %v, want %v", in, got, want)
