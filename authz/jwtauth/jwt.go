@@ -280,17 +280,21 @@ func (j *Authorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant
 	return grant, call.AsOutage(err)
 }
 
+// lineBreaks removes what a token gains when it is printed as a line, or when its signature is wrapped.
+var lineBreaks = strings.NewReplacer("\r", "", "\n", "")
+
 func (j *Authorizer) decide(ctx context.Context, info authz.Info) (room.Grant, error) {
 	if err := authz.CheckToken(info.Token); err != nil {
 		return room.Grant{}, err
 	}
-	c, err := j.verify(ctx, info.Token)
+	token := lineBreaks.Replace(info.Token)
+	c, err := j.verify(ctx, token)
 	if err != nil {
 		return room.Grant{}, err
 	}
 	g, err := j.grant(c, info)
 	if err == nil {
-		g.Claims, err = j.parser.DecodeSegment(strings.Split(info.Token, ".")[1]) // a verified token has three parts
+		g.Claims, err = j.parser.DecodeSegment(strings.Split(token, ".")[1]) // a verified token has three parts
 	}
 	return g, err
 }

@@ -303,6 +303,19 @@ func TestJWTGrants(t *testing.T) {
 	authztest.Refused(t, err)
 }
 
+func TestJWTWithLineBreaks(t *testing.T) {
+	j := newJWT(t, Config{Secret: secret})
+	token := signRaw(`{"alg":"HS256"}`, `{"roomId":"r1","sub":"ada"}`)
+	cut := len(token) - 10
+	for _, given := range []string{token + "\n", token + "\r\n", token[:cut] + "\n" + token[cut:]} {
+		if g, err := authztest.Authorize(j, "r1", given); err != nil || g.Subject != "ada" {
+			t.Errorf("%q: %+v, %v", given, g, err)
+		}
+	}
+	_, err := authztest.Authorize(j, "r1", token[:cut]+"\n")
+	authztest.Refused(t, err)
+}
+
 func TestJWTLeeway(t *testing.T) {
 	const tick = time.Second
 	for _, tc := range []struct {

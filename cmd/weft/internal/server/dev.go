@@ -27,7 +27,7 @@ const maxDevName = 200
 func (d devAuthorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant, error) {
 	grant, err := d.Insecure.Authorize(ctx, info)
 	claims := jwt.MapClaims{}
-	if _, _, notJWT := jwt.NewParser(jwt.WithJSONNumber()).ParseUnverified(info.Token, claims); err == nil && notJWT == nil && claims["sub"] != nil {
+	if _, _, notJWT := jwt.NewParser(jwt.WithJSONNumber()).ParseUnverified(strings.TrimSpace(info.Token), claims); err == nil && notJWT == nil && claims["sub"] != nil {
 		metadata := map[string]any{"sub": claims["sub"]}
 		if name, ok := claims["name"].(string); ok {
 			metadata["name"] = shorttext.Truncate(name, maxDevName)
