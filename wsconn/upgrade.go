@@ -212,7 +212,7 @@ func (s *Server) join(ctx context.Context, c *conn, t admission, r *http.Request
 	s.arriving++
 	s.mu.Unlock()
 	s.joinCalls.Go(func() {
-		_ = <-result // nobody waits for it any more
+		<-result //nolint:errcheck // nobody waits for it any more
 		s.arrived()
 	})
 	if granted.Load() == nil {

@@ -42,7 +42,7 @@ func HoldIdle(ctx context.Context, c Config) (between time.Duration, err error) 
 		case at := <-pings:
 			if !first.IsZero() {
 				stop()
-				_ = <-ended // it was stopped
+				<-ended //nolint:errcheck // it was stopped
 				return at.Sub(first), nil
 			}
 			first = at
