@@ -201,6 +201,8 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 		moved.refuses("weft files get acme2/plan plan got", "no such file")
 	}
 
+	sh.notesUnmatchedPrefix("weft usage")
+	sh.findsRooms("weft usage --prefix acme/")
 	sh.notesUnmatchedPrefix("weft check")
 	sh.notesUnmatchedPrefix("weft export --dir none")
 	sh.findsRooms("weft export --dir draft --prefix acme/dr") // which has only a file
@@ -209,6 +211,7 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 	sh.at(other).run("weft files get acme/plan-7 plan got; weft files get acme/draft plan got")
 	sh.at(other).refuses("weft files get acme2/plan plan got", "no such file")
 
+	sh.refuses("weft delete --erase", "--prefix")
 	sh.refuses("weft delete --prefix acme --erase --yes", "letter or digit")
 	sh.refuses("weft delete --prefix '' --erase --yes", "is empty")
 	sh.refuses(erase, "erase 3 rooms")

@@ -41,6 +41,9 @@ func (p program) delete() cli.Command {
 		if d.prefix != "" {
 			return p.withProblem(&d.server, d.byPrefix(ctx))
 		}
+		if len(ids) == 0 {
+			return settings.UsageError("usage: weft delete ROOM, or weft delete --prefix TEXT")
+		}
 		if err := checkArgs("delete", "ROOM", ids); err != nil {
 			return err
 		}

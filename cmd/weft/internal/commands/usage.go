@@ -26,6 +26,9 @@ func (p program) usage() cli.Command {
 		if stop(); err != nil {
 			return err
 		}
+		if u == (apiv1.Usage{}) {
+			p.noteUnmatched("count", prefix, true)
+		}
 		if r.asJSON {
 			return p.writeBody(text)
 		}
