@@ -41,7 +41,11 @@ func TestSteadyLoadKeepsEditsQuick(t *testing.T) {
 				inWorld(t, 10, 4, time.Duration(load*float64(fullCost)), 0, func(w *world) {
 					prepare(w)
 					time.Sleep(20 * time.Second)
-					s := w.observe(30 * time.Second)
+					period := 30 * time.Second
+					if stall > 0 {
+						period = 3 * time.Minute // the longest stalls set the p99, so it takes many of them
+					}
+					s := w.observe(period)
 					if s.editP50 > editBound/2 || s.editP99 > editBound+stall || s.refused {
 						t.Errorf("edits wait too long, or pages are refused: %+v", s)
 					}
