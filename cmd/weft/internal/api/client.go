@@ -19,7 +19,7 @@ import (
 
 // Client talks to one node, which answers for all rooms in its cluster.
 type Client struct {
-	URL string // such as http://127.0.0.1:9090
+	URL string // such as http://127.0.0.1:9090; empty if the server has no known address
 	Key string // API key, if the server wants one
 	// OnBehalfOf is the subject of the user for whom rooms are changed, if any.
 	OnBehalfOf string
@@ -104,15 +104,26 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	}
 }
 
-// attempt makes one attempt. A nonzero pause means that a retry after that delay may succeed.
-func (c *Client) attempt(ctx context.Context, r Request) (_ *http.Response, pause time.Duration, err error) {
-	at := strings.TrimSuffix(c.URL, "/") + "/v1" + r.Path
+// Monitor requests a path outside the API, such as /readyz, and returns the response whatever its status. The caller must
+// close the body.
+func (c *Client) Monitor(ctx context.Context, path string) (*http.Response, error) {
+	return c.send(ctx, Request{Method: http.MethodGet}, path)
+}
+
+var errNoAddress = errors.New("the server's settings give its API no fixed port: set admin-listen or api-listen there, or use --api-url")
+
+// send sends r to a path of the server.
+func (c *Client) send(ctx context.Context, r Request, path string) (*http.Response, error) {
+	if c.URL == "" {
+		return nil, unreachableError{errNoAddress}
+	}
+	at := strings.TrimSuffix(c.URL, "/") + path
 	if len(r.Query) > 0 {
 		at += "?" + r.Query.Encode()
 	}
 	request, err := http.NewRequestWithContext(ctx, r.Method, at, bytes.NewReader(r.Body))
 	if err != nil {
-		return nil, 0, unreachableError{errors.New("the API URL is invalid: expected a URL such as http://127.0.0.1:9090")}
+		return nil, unreachableError{errors.New("the API URL is invalid: expected a URL such as http://127.0.0.1:9090")}
 	}
 	for name, values := range r.Header {
 		request.Header[name] = values
@@ -129,13 +140,22 @@ func (c *Client) attempt(ctx context.Context, r Request) (_ *http.Response, paus
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		if ctx.Err() != nil {
-			return nil, 0, context.Cause(ctx)
+			return nil, context.Cause(ctx)
 		}
 		var of *url.Error
 		if errors.As(err, &of) {
 			err = of.Err // without the URL, which may hold a password
 		}
-		return nil, 0, unreachableError{fmt.Errorf("the API at %s does not answer: check that weft is running there and that --api-url is its admin address: %w", c.displayURL(), err)}
+		return nil, unreachableError{fmt.Errorf("the API at %s does not answer: check that weft is running there, or name the server with --config or --api-url: %w", c.displayURL(), err)}
+	}
+	return response, nil
+}
+
+// attempt makes one attempt. A nonzero pause means that a retry after that delay may succeed.
+func (c *Client) attempt(ctx context.Context, r Request) (_ *http.Response, pause time.Duration, err error) {
+	response, err := c.send(ctx, r, "/v1"+r.Path)
+	if err != nil {
+		return nil, 0, err
 	}
 	if response.StatusCode < 300 {
 		return response, 0, nil

@@ -51,6 +51,7 @@ type Command struct {
 	Table       settings.Table                                // the command's settings
 	Common      []string                                      // if set, the only settings that the help shows
 	InFile      settings.Table                                // settings allowed in a config file; nil if it reads no file
+	Locate      func(settings.Addresses)                      // if set, learns where the server of that file listens
 	Logs        bool                                          // it logs the warnings about its settings itself
 	Run         func(context.Context, settings.Sources) error // returns soon after the context ends
 }

@@ -101,7 +101,7 @@ func (t *tree) run(n *cobra.Command, c Command, args []string) error {
 	if namesCommand(n, args) {
 		return t.unknown(n, args[0])
 	}
-	err := c.Run(n.Context(), settings.Sources{Command: n.CommandPath(), Args: args, Env: t.Env, InFile: c.InFile})
+	err := c.Run(n.Context(), settings.Sources{Command: n.CommandPath(), Args: args, Env: t.Env, InFile: c.InFile, Locate: c.Locate})
 	if errors.Is(err, settings.ErrHelp) {
 		return t.help(n)
 	}

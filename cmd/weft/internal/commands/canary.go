@@ -20,7 +20,9 @@ func (p program) canary() cli.Command {
 		timeout                   time.Duration
 		every                     bool
 		auth                      settings.Auth
+		server                    settings.Addresses
 	)
+	locate := func(a settings.Addresses) { server = a }
 	table := settings.Table{{Settings: []*settings.Setting{
 		{Name: "room", FlagOnly: true, Kind: settings.NonEmpty(&room, "ID"), Default: "weft-canary", Usage: "room to join"},
 		{Name: "token", FlagOnly: true, Kind: settings.Text(&token, "TOKEN"), Secret: true, Usage: "token with write access to that room; by default one is signed with the server's secret"},
@@ -29,10 +31,13 @@ func (p program) canary() cli.Command {
 		{Name: "timeout", FlagOnly: true, Kind: settings.Duration(&timeout, time.Millisecond), Default: "10s", Usage: "timeout for the whole check"},
 		{Name: "every-address", FlagOnly: true, Kind: settings.Switch(&every), Default: "false", Usage: "join through every address that a URL's host resolves to, such as all pods behind a headless service; addresses where nothing listens are skipped. For ws:// and http:// only"},
 	}}, auth.MintGroup("the server's secret, which signs the token (HS256)")}
-	return cli.Command{Name: "canary", Args: "URL…", Usage: "join a room through each URL, edit through the first, and check that the others see the edit", Table: table, InFile: inServerFile(), Run: func(ctx context.Context, from settings.Sources) error {
+	return cli.Command{Name: "canary", Args: "[URL…]", Usage: "join a room through each URL, or else at the listen address in --config; edit through the first, and check that the others see the edit", Table: table, InFile: inServerFile(), Locate: locate, Run: func(ctx context.Context, from settings.Sources) error {
 		urls, problems := table.Read(from)
 		if err := cmp.Or(problems...); err != nil {
 			return err
+		}
+		if len(urls) == 0 && server.Named && server.Clients != "" {
+			urls = []string{settings.URL("ws", server.Clients)}
 		}
 		if token != "" && role != "" {
 			return errRoleAndToken

@@ -28,7 +28,7 @@ func All(in *cli.Program) []cli.Command {
 			withExamples(p.token(), "weft token --room sketch --write --ttl 1h"),
 			withExamples(p.keysNew(), "weft keys new --id backend --scopes rooms:read --rooms 'team-*'")),
 		task("Look at rooms and change them",
-			withExamples(p.rooms(), "weft rooms", "weft rooms --prefix team/ --json", "weft rooms --api-url http://10.0.0.5:9090"),
+			withExamples(p.rooms(), "weft rooms", "weft rooms --config weft.yaml", "weft rooms --prefix team/ --json", "weft rooms --api-url http://10.0.0.5:9090"),
 			withExamples(p.room(), "weft room sketch"),
 			withExamples(p.usage(), "weft usage", "weft usage --prefix acme/ --json"),
 			withExamples(p.sessions(), "weft sessions sketch"),

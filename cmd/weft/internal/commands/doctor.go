@@ -81,7 +81,7 @@ func (o *doctorOptions) table() settings.Table {
 func (p program) doctor() cli.Command {
 	o := &doctorOptions{}
 	table := o.table()
-	return cli.Command{Name: "doctor", Usage: "check Redis, the archive, ports, clocks, limits and the load balancer; exits with 1 on warnings and 2 on errors", Table: table, InFile: inServerFile(), Run: func(ctx context.Context, from settings.Sources) error {
+	return cli.Command{Name: "doctor", Usage: "check Redis, the archive, ports, clocks, limits and the load balancer; exits with 1 on warnings and 2 on errors", Table: table, InFile: inServerFile(), Locate: o.locate, Run: func(ctx context.Context, from settings.Sources) error {
 		err := flagsOnly(table, from)
 		if err == nil {
 			err = o.prepare(table)
@@ -148,8 +148,14 @@ func (o *doctorOptions) prepare(table settings.Table) (err error) {
 		c.Balancer = &canary.Config{URLs: []string{o.url}, Room: o.room, Client: o.client, Token: o.token}
 	}
 	c.Ready = o.ready
-	c.ServerOptional = !table[1].Settings[0].IsSet() // if unset, no server is expected to run here
 	return nil
+}
+
+// locate is like [target.locate], but prefers the admin address to that of the API.
+func (o *doctorOptions) locate(a settings.Addresses) {
+	a.API = a.Health
+	o.server.locate(a)
+	o.config.ServerOptional = !o.server.url.IsSet() && !a.Named
 }
 
 // readArchive reads the archive's marker.
@@ -168,7 +174,7 @@ func (o *doctorOptions) readArchive(ctx context.Context) (name string, err error
 // ready queries the server's /readyz, or the API on an address that serves nothing else, such as
 // --api-listen or a host name that the server does not know.
 func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, err error) {
-	response, err := o.get(ctx, "/readyz?verbose")
+	response, err := o.server.Monitor(ctx, "/readyz?verbose")
 	if err != nil {
 		return false, nil, err
 	}
@@ -189,22 +195,6 @@ func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, 
 		notes = append(notes, doctor.NoDetailsNote)
 	}
 	return response.StatusCode == http.StatusOK, append(notes, o.overloads(ctx)...), nil
-}
-
-// get requests a path at the server's admin address.
-func (o *doctorOptions) get(ctx context.Context, path string) (*http.Response, error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(o.server.URL, "/")+path, nil)
-	if err != nil {
-		return nil, errors.New("the URL is invalid")
-	}
-	if o.server.Key != "" { // with one port, the details need a key
-		r.Header.Set("Authorization", "Bearer "+o.server.Key)
-	}
-	response, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return nil, errors.New("the server does not answer")
-	}
-	return response, nil
 }
 
 // anyActive asks the API whether any node accepts new clients, and lists the nodes that do not, and the archive's

@@ -14,7 +14,7 @@ var overloadNotes = map[string]string{
 
 // overloads reads the server's metrics, since an overloaded node stays ready. It finds nothing if they cannot be read.
 func (o *doctorOptions) overloads(ctx context.Context) (notes []string) {
-	response, err := o.get(ctx, "/metrics")
+	response, err := o.server.Monitor(ctx, "/metrics")
 	if err != nil {
 		return nil
 	}

@@ -17,6 +17,7 @@ import (
 type loadOptions struct {
 	config        load.Config
 	workload      string
+	url           *settings.Setting
 	token, role   string
 	auth          settings.Auth
 	json          bool
@@ -29,8 +30,10 @@ func (o *loadOptions) table() settings.Table {
 	for _, w := range load.Workloads() {
 		workloads = append(workloads, string(w))
 	}
+	o.url = &settings.Setting{Name: "url", Kind: settings.NonEmpty(&c.URL, "URL"), Default: "ws://127.0.0.1:8080", Secret: true,
+		Usage: "server to load-test, ws://… or wss://…, any path and query. If unset, it is taken from the server's settings, in --config or the variables"}
 	own := []*settings.Setting{
-		{Name: "url", Kind: settings.NonEmpty(&c.URL, "URL"), Default: "ws://127.0.0.1:8080", Secret: true, Usage: "server to load-test, ws://… or wss://…, any path and query"},
+		o.url,
 		{Name: "allow-remote", Kind: settings.Switch(&c.AllowRemote), Default: "false", Usage: "allow a server that is not on this machine"},
 		{Name: "workload", Kind: settings.Choice(&o.workload, workloads...), Default: string(load.Document), Usage: "what the writers do: move blocks, move cursors, draw strokes, nothing, or move blocks in a large room that others join"},
 		{Name: "rooms", Kind: settings.Count(&c.Rooms, 1), Default: "1", Usage: "rooms"},
@@ -62,10 +65,17 @@ func (o *loadOptions) table() settings.Table {
 	return settings.Table{{Settings: own}, o.auth.MintGroup("the server's secret, which signs a token for every client (HS256)")}
 }
 
+// locate takes the server's address from its own settings, unless url is set.
+func (o *loadOptions) locate(a settings.Addresses) {
+	if !o.url.IsSet() {
+		o.config.URL = settings.URL("ws", a.Clients)
+	}
+}
+
 func (p program) load() cli.Command {
 	o := &loadOptions{}
 	table := o.table()
-	return cli.Command{Name: "load", Usage: "load-test a server", Table: table, InFile: inServerFile(), Run: func(ctx context.Context, from settings.Sources) error {
+	return cli.Command{Name: "load", Usage: "load-test a server", Table: table, InFile: inServerFile(), Locate: o.locate, Run: func(ctx context.Context, from settings.Sources) error {
 		if err := flagsOnly(table, from); err != nil {
 			return err
 		}

@@ -33,36 +33,6 @@ import (
 	"github.com/weftsync/weft/store/archive"
 )
 
-// target is a running server that a command calls.
-type target struct {
-	client.Client
-	url *settings.Setting
-}
-
-func (s *target) group() settings.Group {
-	s.url = &settings.Setting{Name: "api-url", Kind: settings.HTTPURL(&s.URL), Secret: true, Default: "http://127.0.0.1:9090",
-		Usage: "API URL of any node (each answers for all rooms): its admin address or its --api-listen"}
-	return settings.Group{Heading: "Server", Settings: []*settings.Setting{
-		s.url,
-		{Name: "api-key", Kind: settings.Text(&s.Key, "KEY"), Secret: true,
-			Usage: "API key, if the server requires one. Other users of the machine can see flags, so prefer the variable"},
-	}}
-}
-
-// sameServer returns the flag, if any, that a printed command needs to reach this server.
-func (s *target) sameServer() string {
-	if s.url == nil || s.url.From() != "--api-url" || strings.Contains(s.URL, "@") { // that would be a password
-		return ""
-	}
-	return " --api-url " + shellWord(s.URL)
-}
-
-// onBehalfOf is the flag of a command that changes a document.
-func (s *target) onBehalfOf() *settings.Setting {
-	return &settings.Setting{Name: "on-behalf-of", FlagOnly: true, Kind: utf8Text(&s.OnBehalfOf, "SUBJECT"),
-		Usage: "the user you are acting for; the history records this user along with the API key"}
-}
-
 // place is where a command finds rooms: a running server or, if none is running, its storage.
 type place struct {
 	target

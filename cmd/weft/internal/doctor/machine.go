@@ -43,10 +43,10 @@ func (c Config) server(ctx context.Context) (all []Finding) {
 	ready, notes, err := c.Ready(ctx)
 	switch {
 	case err != nil && c.ServerOptional:
-		return skipped("server", "none could be asked at the default address", "start one, or set --api-url or WEFT_API_URL to its admin address")
+		return skipped("server", "none could be asked at the default address", "start one, or name it with --config or --api-url")
 	case err != nil:
 		f := findingFrom("server", Error, "", err.Error())
-		f.Todo = cmp.Or(f.Todo, "check that weft is running and that --api-url is its admin address")
+		f.Todo = cmp.Or(f.Todo, "check that weft is running, and read its log")
 		return []Finding{f}
 	case ready:
 		all = append(all, Finding{Check: "server", Text: "the server is ready"})

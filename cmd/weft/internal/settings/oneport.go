@@ -11,8 +11,14 @@ import (
 // imageAdminListen is the value of WEFT_ADMIN_LISTEN in the Dockerfile.
 const imageAdminListen = ":9090"
 
-// useOnePort changes the defaults of the addresses for --one-port, and checks what it needs.
-func (o *Server) useOnePort(t Table, env map[string]string) (problems []error) {
+// isChosen reports whether the user has set the setting, and not just the container image.
+func (s *Setting) isChosen() bool {
+	byImage := s.Name == "admin-listen" && s.from == s.Env() && s.text == imageAdminListen
+	return s.IsSet() && !byImage
+}
+
+// defaultToOnePort changes the defaults of the addresses for --one-port.
+func (o *Server) defaultToOnePort(t Table, env map[string]string) (problems []error) {
 	const variable = "PORT"
 	listen, admin, port := t.find("listen"), t.find("admin-listen"), trimValue(env[variable])
 	_, chosen, _ := net.SplitHostPort(o.Listen)
@@ -29,9 +35,15 @@ func (o *Server) useOnePort(t Table, env map[string]string) (problems []error) {
 		listen.text, listen.from = o.Listen, variable
 	}
 	// An admin address shows the metrics without a key, so it opens only if the user has asked for it.
-	if !admin.IsSet() || admin.from == admin.Env() && admin.text == imageAdminListen {
+	if !admin.isChosen() {
 		o.AdminListen, admin.text, admin.from = "", "", "one-port"
 	}
+	return problems
+}
+
+// useOnePort applies --one-port, and checks what it needs.
+func (o *Server) useOnePort(t Table, env map[string]string) []error {
+	problems := o.defaultToOnePort(t, env)
 	if o.APIListen != "" {
 		problems = append(problems, t.find("api-listen").Invalid("cannot be set together with one-port, which serves the API at the listen address"))
 	}

@@ -26,6 +26,8 @@ type Sources struct {
 	// InFile lists the settings allowed in the YAML file named by --config. If nil, there is no
 	// --config flag.
 	InFile Table
+	// Locate, if not nil, receives the server's addresses once all settings are read. It needs InFile.
+	Locate func(Addresses)
 }
 
 // Environment converts the result of [os.Environ] to a map.
@@ -44,12 +46,7 @@ func Environment(pairs []string) map[string]string {
 // each wrapping [ErrInvalid].
 func (t Table) Read(from Sources) (rest []string, problems []error) {
 	t = t.WithConfig(from.InFile != nil)
-	for _, s := range t.All() {
-		s.text, s.from, s.warnings = s.Default, "", nil
-		if err := s.Kind.set(s.Default); err != nil {
-			panic(fmt.Sprintf("the default of %s %v", s.Name, err))
-		}
-	}
+	t.reset()
 	flags, times := t.Flags(), map[string]int{}
 	count := func(f *pflag.Flag, value string) error {
 		times[f.Name]++
@@ -80,7 +77,22 @@ func (t Table) Read(from Sources) (rest []string, problems []error) {
 			}
 		}
 	}
+	if from.Locate != nil {
+		addresses, invalid := findAddresses(from.Env, t.find(configName), file)
+		problems = append(problems, invalid...)
+		from.Locate(addresses)
+	}
 	return flags.Args(), append(problems, t.checkFileVariants()...)
+}
+
+// reset gives every setting its default.
+func (t Table) reset() {
+	for _, s := range t.All() {
+		s.text, s.from, s.warnings = s.Default, "", nil
+		if err := s.Kind.set(s.Default); err != nil {
+			panic(fmt.Sprintf("the default of %s %v", s.Name, err))
+		}
+	}
 }
 
 // WithConfig returns the table with --config in front, if the command reads a file of settings.
