@@ -95,12 +95,26 @@ func TestStoresOfReleases(t *testing.T) {
 		{"8336c435", "redis-cold.rdb", serveColdRedis},
 		{"8336c435", "archive.tar.gz", serveArchive},
 		{"8336c435", "archive.tar.gz", serveCopyOfArchive},
+		{"86c516a5", "data.tar.gz", serveFolder},
+		{"86c516a5", "data-killed.tar.gz", serveFolder},
+		{"86c516a5", "data-killed.tar.gz", serveExport},
+		{"86c516a5", "export.tar.gz", serveFolder},
+		{"86c516a5", "export.tar.gz", serveImport},
+		{"86c516a5", "redis-clean.rdb", serveRedis},
+		{"86c516a5", "redis-killed.rdb", serveRedis},
+		{"86c516a5", "redis-cold.rdb", serveColdRedis},
+		{"86c516a5", "archive.tar.gz", serveArchive},
+		{"86c516a5", "archive.tar.gz", serveCopyOfArchive},
 	} {
 		t.Run(c.release+"/"+c.store, func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join("testdata", "releases", c.release)
 			s := c.start(t, filepath.Join(dir, c.store))
 			want := readStored(t, dir)
+			for id, own := range want.Timestamps[c.store] {
+				own.State, own.Authors = want.Rooms[id].State, want.Rooms[id].Authors
+				want.Rooms[id] = own
+			}
 			switch c.store {
 			case "export.tar.gz":
 				want.Revoked = []string{"eve"}
@@ -119,6 +133,22 @@ func TestStoresOfReleases(t *testing.T) {
 				t.Errorf("exit code %d", s.exitCode(t))
 			}
 		})
+	}
+}
+
+// An export keeps the last copy of a deleted room, also when a later release exports into the same folder.
+func TestDeletedRoomInExportOfRelease(t *testing.T) {
+	t.Parallel()
+	weft, export := need(t, weftBinary), unpack(t, "testdata/releases/86c516a5/export.tar.gz")
+	s := startWeft(t, t.TempDir())
+	mustRun(t, weft, "import", export, "--api-url", s.admin)
+	getRooms(t, s, "/discarded/document", http.StatusNotFound, new(any))
+	mustRun(t, weft, "export", "--dir", export, "--api-url", s.admin)
+	mustRun(t, weft, "restore", "discarded", "--file", filepath.Join(export, ".weft.deleted", "discarded.json"), "--api-url", s.admin)
+	var got storedDocument
+	getRooms(t, s, "/discarded/document", http.StatusOK, &got)
+	if want := `{"a/Note":{"_exists":true,"text":"the last copy"}}`; compact(got.State) != want {
+		t.Errorf("the restored room is %s, want %s", compact(got.State), want)
 	}
 }
 
@@ -219,6 +249,8 @@ type storedRooms struct {
 	Until   time.Time // when the bans, the block on deleted rooms and the record of single changes end
 	History storedHistory
 	Files   []storedFile // from 0.6 on
+	// From 0.10 on, a room's timestamps begin at the clock. This has them by store and room, where they differ from those of Rooms.
+	Timestamps map[string]map[string]storedDocument
 }
 
 // storedFile is a file whose content is one line, repeated up to its size.

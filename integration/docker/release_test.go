@@ -8,7 +8,7 @@ import (
 
 // The last release, and the newest format version that it writes.
 const (
-	releasedCommit = "8336c435"
+	releasedCommit = "86c516a5"
 	releasedFormat = 6
 )
 

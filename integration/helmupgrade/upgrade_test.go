@@ -23,7 +23,7 @@ func TestReplicasAreKept(t *testing.T) {
 		t.Skip("runs in make kube-test")
 	}
 	t.Setenv("KUBECACHEDIR", t.TempDir())
-	released := releasedChart(t, "8336c435")
+	released := releasedChart(t, "86c516a5")
 	config := startAPIServer(t)
 
 	stories := map[string]func(r *release){

@@ -156,7 +156,7 @@ func TestDefaultLogWithPostgres(t *testing.T) {
 	dir := readOnlyFolder(t)
 	s.refuses(dir, "CREATE TABLE IF NOT EXISTS weft_wal", "--wal off")
 
-	// A node of the last release hands over, and takes the archive back after a clean stop.
+	// A node of 0.9, which has no such table, hands over, and takes the archive back after a clean stop.
 	released := archivedSite{t, program.Release(t, "../..", "8336c435"), s.url}
 	old := released.start(dir)
 	addNote(t, old, "ada")

@@ -22,9 +22,9 @@ func Built(version, commit string) Build {
 
 func buildFromInfo(version, commit string, info *debug.BuildInfo) Build {
 	b := Build{Version: cmp.Or(version, info.Main.Version, "(devel)"), Commit: commit}
-	// Go gives commits before the first tag the version v0.0.0, but they lie between releases 0.9 and 0.10.
+	// Go gives commits before the first tag the version v0.0.0, but they lie between releases 0.10 and 0.11.
 	if rest, ok := strings.CutPrefix(b.Version, "v0.0.0-"); ok {
-		b.Version = "v0.10.0-dev." + rest
+		b.Version = "v0.11.0-dev." + rest
 	}
 	if commit != "" {
 		return b

@@ -40,7 +40,7 @@ func TestBuildFromInfo(t *testing.T) {
 		t.Errorf("got %q, want %q…", got, want)
 	}
 	untagged := &debug.BuildInfo{Main: debug.Module{Version: "v0.0.0-20260102030405-abc"}}
-	if got, want := buildFromInfo("", "", untagged).Version, "v0.10.0-dev.20260102030405-abc"; got != want {
+	if got, want := buildFromInfo("", "", untagged).Version, "v0.11.0-dev.20260102030405-abc"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if got, want := buildFromInfo("v1.2.4-1-gdef", "def", info).String(), "weft v1.2.4-1-gdef, commit def, go1."; !strings.HasPrefix(got, want) {

@@ -111,6 +111,13 @@ await test('the browser module keeps work', async (t) => {
     })
   }
 
+  await t.test('that release 0.10 has stored, with words that the room has refused', async (t) => {
+    await openStorage(t, '86c516a5', async (ada) => {
+      await ada.seesImages('105')
+      assert.deepEqual(await ada.page.evaluate(() => window.app.refusals.map(({ words }) => words)), ['Gone with my words'])
+    })
+  })
+
   await t.test('on a line that takes longer for a board than a dead socket is given', async (t) => {
     await site.createBoard('long', [{ type: 'note', id: 'note', text: 'Arrived', x: 100, y: 100 }])
     await site.patch('long', { 'note/ballast': { _exists: true, bytes: randomBytes(240_000).toString('base64') } })
