@@ -42,7 +42,7 @@ test-monitoring: build ## test the chart's dashboard and alerts in Prometheus
 
 .PHONY: test-balancers
 test-balancers: build ## run the configurations of docs/examples/balancers through restarts, faults, new addresses and uploads
-	cd integration && WEFT_BIN=$(abspath $(BIN)) $(INSTALL) caddy haproxy nginx postgres redis-server traefik -- go test -count=1 -parallel 4 ./balancers
+	cd integration && WEFT_BIN=$(abspath $(BIN)) $(INSTALL) caddy haproxy ip nginx postgres redis-server traefik -- go test -count=1 -parallel 4 ./balancers
 
 .PHONY: test-judge
 test-judge: $(JUDGE)/node_modules/.package-lock.json ## play the judge's fixed stories on a simulated node
