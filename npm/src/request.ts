@@ -86,7 +86,8 @@ export function prepare(client: ClientOptions, route: Route, { body, ...input }:
     return encodeURIComponent(value)
   })
   const url = new URL(baseUrl(client) + path)
-  const headers = new Headers(client.key ? { Authorization: `Bearer ${client.key}` } : {})
+  const key = client.key?.trim() // a file of secrets leaves its line end and its byte order mark
+  const headers = new Headers(key ? { Authorization: `Bearer ${key}` } : {})
   for (const [name, value] of Object.entries(input)) {
     const texts = [value ?? []].flat().map(String)
     // A URL cannot carry an empty list, and without the parameter the answer would have every entity.

@@ -46,7 +46,7 @@ export async function mcpCommand(args: string[]): Promise<number> {
   }
   const url = flags['api-url'] ?? (process.env.WEFT_API_URL || undefined)
   const key = flags['api-key'] ?? process.env.WEFT_API_KEY
-  const run = new Run(createClient({ url, key: key?.trim(), timeout: 20_000 }), flags.name)
+  const run = new Run(createClient({ url, key, timeout: 20_000 }), flags.name)
   const { version } = createRequire(import.meta.url)('../../package.json') as { version: string }
   const server = serveStdio(() => createServer(run, version))
   console.error(`weft mcp: ready for an MCP client. In the history, this run has the client id ${run.clientId}.`)

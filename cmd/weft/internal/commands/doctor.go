@@ -62,7 +62,7 @@ func (o *doctorOptions) table() settings.Table {
 		{Name: "token", FlagOnly: true, Kind: settings.Text(&o.token, "TOKEN"), Secret: true, Usage: "token for that room; by default one is signed with the server's secret"},
 		{Name: "client", FlagOnly: true, Kind: settings.NonEmpty(&o.client, "ID"), Default: "weft-doctor", Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
 	}}, o.server.group(), {Heading: "Server settings", Settings: append([]*settings.Setting{
-		{Name: "redis-url", Kind: settings.Parsed(&c.Redis, "URL", settings.RedisOrNone), Secret: true, Usage: "Redis of the cluster"},
+		{Name: "redis-url", Kind: settings.Redis(&c.Redis), Secret: true, Usage: "Redis of the cluster"},
 		{Name: "redis-url-file", Kind: settings.Text(&o.redisFile, "FILE"), Usage: "file with the redis-url"},
 		{Name: "redis-ca-file", Kind: settings.Text(&o.caFile, "FILE"), Usage: "CA certificates (PEM) for verifying Redis"},
 		{Name: "redis-cert-file", Kind: settings.Text(&o.cert.CertFile, "FILE"), Usage: settings.RedisCertUsage},

@@ -52,7 +52,7 @@ func (p *place) groups() settings.Table {
 	p.table = settings.Table{p.group(), {Heading: "Without a server", Settings: []*settings.Setting{
 		{Name: "data-dir", FlagOnly: true, Kind: settings.Text(&p.dataDir, "FOLDER"),
 			Usage: "data folder of one node, instead of a server"},
-		{Name: "redis-url", FlagOnly: true, Secret: true, Field: "cluster.Config.Redis", Kind: settings.Parsed(&p.redis, "URL", settings.RedisOrNone),
+		{Name: "redis-url", FlagOnly: true, Secret: true, Field: "cluster.Config.Redis", Kind: settings.Redis(&p.redis),
 			Usage: "Redis of a cluster, instead of a server. Other users of the machine can see flags, so prefer the file"},
 		{Name: "redis-url-file", FlagOnly: true, Kind: settings.Text(&p.redisFile, "FILE"), Usage: "file with the redis-url"},
 		{Name: "redis-ca-file", FlagOnly: true, Kind: settings.Text(&p.caFile, "FILE"), Usage: "CA certificates (PEM) for verifying Redis, instead of the system's"},

@@ -19,7 +19,7 @@ func (s *target) group() settings.Group {
 		Usage: "API URL of any node (each answers for all rooms): its admin address or its --api-listen. If unset, it is taken from the server's settings, in --config or the variables"}
 	return settings.Group{Heading: "Server", Settings: []*settings.Setting{
 		s.url,
-		{Name: "api-key", Kind: settings.Text(&s.Key, "KEY"), Secret: true,
+		{Name: "api-key", Kind: settings.APIKey(&s.Key), Secret: true,
 			Usage: "API key, if the server requires one. Other users of the machine can see flags, so prefer the variable"},
 	}}
 }

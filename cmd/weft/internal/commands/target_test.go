@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/authz/apikeys"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
@@ -49,4 +50,35 @@ func TestCommandsFindTheServerInItsConfigFile(t *testing.T) {
 
 	config = clitest.WriteFile(t, "admin-listen: ''\n")
 	expect(1, "no fixed port", "rooms")
+}
+
+func TestKeyFromAFileOfSecrets(t *testing.T) {
+	t.Parallel()
+	key, hash := apikeys.New()
+	url := weft.Start(t, clitest.WithSecret, "--api-keys", "[{id: ci, sha256: "+hash+", scopes: [rooms:read]}]").Admin
+	for _, saved := range []string{key + "\n", key + "\r\n", "\ufeff" + key + "\r", ` "` + key + `" `} {
+		if code, _, stderr := weft.Run(t, map[string]string{"WEFT_API_KEY": saved}, "rooms", "--api-url", url); code != 0 || stderr != "" {
+			t.Errorf("%q: status %d, %s", saved, code, stderr)
+		}
+	}
+	code, _, stderr := weft.Run(t, map[string]string{"WEFT_API_KEY": "The key is shown only once:\n" + key}, "rooms", "--api-url", url)
+	if code != cli.ExitSetting || !strings.Contains(stderr, "api-key: the value has several lines") || strings.Contains(stderr, key) {
+		t.Errorf("status %d, %s", code, stderr)
+	}
+}
+
+func TestURLsAndAddressesMayEndInALineBreak(t *testing.T) {
+	t.Parallel()
+	for _, auth := range []string{"WEFT_AUTH_JWKS_URL", "WEFT_AUTH_WEBHOOK_URL"} {
+		env := map[string]string{
+			auth: "https://app.example/auth", "WEFT_WEBHOOK_URL": "https://app.example/hook", "WEFT_WEBHOOK_SECRET": clitest.HookSecret,
+			"WEFT_REDIS_URL": "redis://127.0.0.1:1", "WEFT_GOSSIP_KEY": strings.Repeat("A", 32), "WEFT_GOSSIP_ADVERTISE": "10.0.0.1", "WEFT_PEER_ADVERTISE": "10.0.0.1",
+		}
+		for name := range env {
+			env[name] += "\r\n"
+		}
+		if code, _, stderr := weft.Run(t, env, "config", "check"); code != 0 || stderr != "" {
+			t.Errorf("status %d, %s", code, stderr)
+		}
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
@@ -87,6 +88,21 @@ func trimmed[T any](p *T, metavar string, parse func(string) (T, error)) Kind {
 	k := Parsed(p, metavar, func(text string) (T, error) { return parse(trimValue(text)) })
 	k.trims = true
 	return k
+}
+
+// Trimmed is a string such as a URL or a key, of which surrounding whitespace and quotes cannot be a part.
+func Trimmed(p *string, metavar string) Kind {
+	return trimmed(p, metavar, func(text string) (string, error) { return text, nil })
+}
+
+// APIKey is a key for the HTTP API, or the empty string.
+func APIKey(p *string) Kind {
+	return trimmed(p, "KEY", func(text string) (string, error) {
+		if strings.ContainsFunc(text, unicode.IsControl) {
+			return "", errors.New("has several lines or a control character: give only the key, as `weft keys new` shows it")
+		}
+		return text, nil
+	})
 }
 
 // HTTPURL is the URL of a server. An address such as 127.0.0.1:9090 or :9090 stands for its URL.

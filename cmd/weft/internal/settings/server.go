@@ -129,7 +129,7 @@ func (o *Server) Table() Table {
 		)},
 		{"Files", o.Files.settings()},
 		{"Cluster", []*Setting{
-			{Name: "redis-url", Kind: Parsed(&shared.Redis, "URL", RedisOrNone), Secret: true, Field: "cluster.Config.Redis",
+			{Name: "redis-url", Kind: Redis(&shared.Redis), Secret: true, Field: "cluster.Config.Redis",
 				Usage: "share rooms with other nodes through this Redis, which also stores them: redis://user:password@host:6379/0, rediss:// with TLS (valkey:// and valkeys:// are the same), redis://host1,host2,host3 for a Redis Cluster (one host is enough with ?cluster=true), redis+sentinel://host1,host2/mymaster through Sentinels, unix:///run/redis.sock"},
 			{Name: "redis-url-file", Kind: Text(&o.files.redisURL, "FILE"), Field: "cluster.Config.Redis",
 				Usage: "file with the redis-url. Reloaded when it changes: new connections use the new user and password; nothing else in the URL may change"},
@@ -152,13 +152,13 @@ func (o *Server) Table() Table {
 				Usage: "gossip addresses of other nodes, at least one of which should be running; a DNS name stands for all its addresses and is resolved periodically. The first node needs none"},
 			{Name: "gossip-listen", Kind: Address(&shared.GossipListen), Default: ":7946", Only: InCluster, Field: "cluster.Config.GossipListen",
 				Usage: "gossip address, where nodes discover each other over TCP and UDP"},
-			{Name: "gossip-advertise", Kind: Text(&shared.GossipAdvertise, "IP[:PORT]"), Only: InCluster, Field: "cluster.Config.GossipAdvertise",
+			{Name: "gossip-advertise", Kind: Trimmed(&shared.GossipAdvertise, "IP[:PORT]"), Only: InCluster, Field: "cluster.Config.GossipAdvertise",
 				Usage: "gossip address advertised to other nodes; defaults to the machine's private address"},
 			{Name: "peer-listen", Kind: Address(&shared.PeerListen), Default: ":7947", Only: InCluster, Field: "cluster.Config.PeerListen",
 				Usage: "TCP address where nodes exchange updates and detect immediately when one dies; if this is not set and the default port is taken, the node takes a free one and warns"},
-			{Name: "peer-advertise", Kind: Text(&shared.PeerAdvertise, "IP[:PORT]"), Only: InCluster, Field: "cluster.Config.PeerAdvertise",
+			{Name: "peer-advertise", Kind: Trimmed(&shared.PeerAdvertise, "IP[:PORT]"), Only: InCluster, Field: "cluster.Config.PeerAdvertise",
 				Usage: "peer-listen address advertised to other nodes; defaults to the gossip address with the port of peer-listen. An IP address that differs from the gossip address requires a gossip key"},
-			{Name: "gossip-key", Kind: Parsed(&shared.GossipKeys, "KEY", oneOrNone), Secret: true, Only: InCluster, Field: "cluster.Config.GossipKeys",
+			{Name: "gossip-key", Kind: trimmed(&shared.GossipKeys, "KEY", oneOrNone), Secret: true, Only: InCluster, Field: "cluster.Config.GossipKeys",
 				Usage: "key that encrypts gossip, the same on all nodes: 16, 24 or 32 bytes in base64, as from `openssl rand -base64 32`; without it, anyone who can reach the port can take part. Other users of the machine can see flags, so prefer the variable or the file"},
 			{Name: "gossip-key-file", Kind: Text(&o.files.gossipKeys, "FILE"), Only: InCluster, Field: "cluster.Config.GossipKeys",
 				Usage: "file with gossip keys, one per line: the first encrypts and all decrypt, so keys can be rotated without a restart. Reloaded when it changes"},
@@ -256,12 +256,9 @@ func (o *Server) Table() Table {
 	}
 }
 
-// RedisOrNone parses a Redis URL, and returns nil for an empty text.
-func RedisOrNone(text string) (*redis.UniversalOptions, error) {
-	if text == "" {
-		return nil, nil
-	}
-	return cluster.ParseRedisURL(text)
+// Redis is the URL of a Redis, or nil if the text is empty.
+func Redis(p **redis.UniversalOptions) Kind {
+	return orNone(p, trimmed(p, "URL", cluster.ParseRedisURL))
 }
 
 func oneOrNone(text string) ([]string, error) {

@@ -60,9 +60,9 @@ func emptyLists(content []byte, meanings map[string]string) (warnings []string) 
 	return warnings
 }
 
-// trimValue removes the whitespace and the quotes around a value.
+// trimValue removes the whitespace and the quotes around a value, and the byte order mark of the file that it came from.
 func trimValue(text string) string {
-	text = strings.TrimSpace(text)
+	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
 	for _, quote := range []string{`"`, `'`} {
 		if strings.Count(text, quote) == 2 && strings.HasPrefix(text, quote) && strings.HasSuffix(text, quote) {
 			return strings.TrimSpace(text[1 : len(text)-1])

@@ -29,7 +29,7 @@ func (w *Webhooks) settings(interval *time.Duration) []*Setting {
 			Usage: "YAML list of endpoints that receive room events: {url, secret: whsec_…, events, rooms}; events (such as session.joined or room.*) and room patterns both default to all. Reloaded when it changes"},
 		{Name: "webhooks", Kind: FileContent("YAML"), Secret: true,
 			Usage: "the content of a webhooks-file, for platforms that cannot mount files"},
-		{Name: "webhook-url", Kind: Text(&w.url, "URL"), Secret: true,
+		{Name: "webhook-url", Kind: Trimmed(&w.url, "URL"), Secret: true,
 			Usage: "send all events to this one endpoint instead; needs webhook-secret-file or webhook-secret"},
 		{Name: "webhook-secret-file", Kind: Text(&w.secretFile, "FILE"),
 			Usage: "file with the secret that signs requests to webhook-url: whsec_ followed by 24 to 64 bytes in base64; during rotation, two secrets, one per line. Reloaded when it changes"},
