@@ -1,12 +1,15 @@
 package apikeys
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -87,12 +90,32 @@ func (k *key) parseField(f yamlfile.Field) error {
 			}
 		}
 	case "expires":
-		unquoted := yaml.Node{Kind: yaml.ScalarNode, Value: strings.TrimSpace(text)}
-		if unquoted.Decode(&k.expires) != nil || k.expires.IsZero() {
+		if k.expires = parseTime(text); k.expires.IsZero() {
 			return errors.New("expires is not a date or a time, such as 2027-01-31 or 2027-01-31T12:00:00Z")
 		}
 	default:
 		return yamlfile.Unknown(f, fields)
 	}
 	return nil
+}
+
+// timeParts matches a date, a time of day and a zone as languages, databases and YAML libraries print them. Go adds the
+// zone's name to its offset, and Java its region.
+var timeParts = regexp.MustCompile(`^([\d-]+)(?:[T\s]+([\d:.,]+)\s*(?:Z|UTC|GMT)?(?:([+-][\d:]+)(?: \S+)?)?(?:\[\S+])?)?$`)
+
+// parseTime returns the zero time if text is not a time. Without a zone, it is in UTC.
+func parseTime(text string) time.Time {
+	parts := timeParts.FindStringSubmatch(strings.ToUpper(strings.TrimSpace(text)))
+	if parts == nil {
+		return time.Time{}
+	}
+	text = strings.Join([]string{parts[1], cmp.Or(parts[2], "00:00"), cmp.Or(parts[3], "+00")}, " ")
+	for _, clock := range []string{"15:4:5", "15:4"} {
+		for _, offset := range []string{"-07:00", "-0700", "-07"} {
+			if t, err := time.Parse("2006-1-2 "+clock+" "+offset, text); err == nil {
+				return t
+			}
+		}
+	}
+	return time.Time{}
 }
