@@ -43,13 +43,14 @@ func Parse(text []byte, dir string) (*room.Rules, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := reader{dir: dir, Config: rules.Config{CleanHTML: newCleaner().clean}}
-	if root != nil {
-		if err := r.read(root, names); err != nil {
-			return nil, fmt.Errorf("has a mistake in %w", err)
-		}
-		r.warnOfKeys(root)
+	if root == nil { // as a failed script leaves it, or an editor for a moment; it must not turn all rules off
+		return nil, errors.New("is empty or has only comments; to have no rules, write {} in it")
 	}
+	r := reader{dir: dir, Config: rules.Config{CleanHTML: newCleaner().clean}}
+	if err := r.read(root, names); err != nil {
+		return nil, fmt.Errorf("has a mistake in %w", err)
+	}
+	r.warnOfKeys(root)
 	r.warnIfIneffective()
 	return rules.New(r.Config), nil
 }

@@ -7,6 +7,7 @@ data:
     # From `settings`; the rest is in the pod's environment variables.
     {{- include "weft.settings" . | trim | nindent 4 }}
   {{- $rules := .Values.rules | default dict }}
+  {{- if and (kindIs "string" $rules.content) (not (trim (toString $rules.content))) }}{{ fail "rules.content is empty; to have no rules, write {} in it or leave it out" }}{{ end }}
   {{- with $rules.content }}
   rules.yaml: {{ ternary . (toJson .) (kindIs "string" .) | toJson }}
   {{- end }}

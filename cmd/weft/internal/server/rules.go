@@ -1,11 +1,6 @@
 package server
 
-import (
-	"bytes"
-	"errors"
-
-	"github.com/weftsync/weft/cmd/weft/internal/settings"
-)
+import "github.com/weftsync/weft/cmd/weft/internal/settings"
 
 // addRules replaces the rules whenever their file or its schema changes. Rules that are in the settings
 // themselves stay as they are.
@@ -14,9 +9,6 @@ func (r *rotation) addRules(o *settings.Server) {
 		return
 	}
 	use := func(content []byte) error {
-		if len(bytes.TrimSpace(content)) == 0 { // as it is for a moment while it is saved
-			return errors.New("is empty; to have no rules, write {} in it")
-		}
 		next, err := o.ParseRules(content)
 		if err == nil {
 			o.Rooms.Rules.Replace(next)

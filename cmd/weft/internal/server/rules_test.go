@@ -33,6 +33,7 @@ func TestRulesAreReloadedUnlessTheyAreWrong(t *testing.T) {
 		{"schema.json", `{"components": {`, 2, 2, "is not JSON"},
 		{"other", "", 2, 2, ""},
 		{"schema.json", `{"components": {"a": {}}}`, 2, 1, "now in force"},
+		{"rules.yaml", "# oldestBuild: 2\n", 2, 1, "write {}"},
 		{"rules.yaml", "\noldestBiuld: 3", 2, 1, "did you mean oldestBuild?"},
 		{"rules.yaml", "", 2, 1, "the previous ones stay in force"},
 		{"rules.yaml", "extends: woven-canvas\nschema: {components: {text: {fields: {content: {type: ref}}}}}", 0, 17, "text.content"},

@@ -184,6 +184,9 @@ func (o *Server) readFiles(t Table) (problems []error) {
 	}
 	o.APIKeys = either("api-keys", o.files.apiKeys, new(apikeys.Keys).Set)
 	o.RulesFile = either("rules", o.files.rules, o.readRules)
+	if s := t.find("rules"); s.IsEmpty() && o.RulesFile == nil { // as from --rules "$(cat FILE)"
+		problems = append(problems, s.Invalid("is empty; to have no rules, write {} or leave it out"))
+	}
 	o.warnOfRules(o.Rooms.Rules)
 	read("redis-ca-file", o.files.redisCA, func(content []byte) error {
 		if o.Cluster.Redis == nil {
