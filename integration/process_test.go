@@ -28,7 +28,7 @@ func TestRefusalsSayWhy(t *testing.T) {
 	}{
 		{"no room", s.url("", "c", good), 400, "bad_request", "Missing roomId query parameter"},
 		{"no client", s.url("r", "", good), 400, "bad_request", "Missing clientId query parameter"},
-		{"no token", s.url("r", "c", ""), 401, "bad_token", "Missing token query parameter"},
+		{"no token", s.url("r", "c", ""), 401, "bad_token", "Missing token query parameter, and no token in the header Sec-WebSocket-Protocol, which every proxy must pass on"},
 		{"nothing", "ws://" + s.all[0].addr + "/any/path", 400, "bad_request", "Missing roomId query parameter"},
 		{"forged", s.url("r", "c", forge(good)), 401, "bad_token", ""},
 		{"no JWT", s.url("r", "c", "hello"), 401, "bad_token", ""},

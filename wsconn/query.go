@@ -70,6 +70,8 @@ func parseAdmission(query string, r *http.Request) (admission, error) {
 		return t, &ConnectError{"missing-client-id", "Missing clientId query parameter"}
 	case err != nil:
 		return t, err
+	case t.token == "" && r != nil:
+		return t, &ConnectError{codeMissingToken, "Missing token query parameter, and no token in the header Sec-WebSocket-Protocol, which every proxy must pass on"}
 	case t.token == "":
 		return t, &ConnectError{codeMissingToken, "Missing token query parameter"}
 	}

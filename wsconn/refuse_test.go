@@ -140,7 +140,7 @@ func TestRefusalsSayWhy(t *testing.T) {
 		"no room":       {query: "clientId=a&token=t", status: 400, reason: "bad_request", text: "Missing roomId query parameter"},
 		"empty room":    {query: "roomId=&clientId=a&token=t", status: 400, reason: "bad_request", text: "Missing roomId query parameter"},
 		"no client":     {query: "roomId=r&token=t", status: 400, reason: "bad_request", text: "Missing clientId query parameter"},
-		"no token":      {query: "roomId=r&clientId=a&token=", status: 401, reason: "bad_token", text: "Missing token query parameter"},
+		"no token":      {query: "roomId=r&clientId=a&token=", status: 401, reason: "bad_token", text: "Missing token query parameter, and no token in the header Sec-WebSocket-Protocol, which every proxy must pass on"},
 
 		"bad token":       {authorizer: kind(authz.BadToken), status: 401, reason: "bad_token", text: "because"},
 		"expired token":   {authorizer: kind(authz.ExpiredToken), status: 401, reason: "expired_token", text: "because"},

@@ -8,12 +8,14 @@ package canvas
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync/atomic"
 
@@ -34,7 +36,7 @@ type Conn struct {
 // oldestBuild in a server's rules must not apply to them.
 const NewestBuild = "9223372036854775807"
 
-// URL returns the connect URL for a room. The server's URL may have its own path and query.
+// URL returns the connect URL for a room. The server's URL may have its own path and query. An empty token is left out.
 func URL(server, room, client, token string) string {
 	u, err := url.Parse(server)
 	if err != nil {
@@ -43,7 +45,9 @@ func URL(server, room, client, token string) string {
 	query := u.Query()
 	query.Set("roomId", room)
 	query.Set("clientId", client)
-	query.Set("token", token)
+	if token != "" {
+		query.Set("token", token)
+	}
 	if !query.Has("build") {
 		query.Set("build", NewestBuild)
 	}
@@ -85,10 +89,27 @@ func refusalOf(answer *http.Response) *Refusal {
 // the URL, which contains the token.
 func Dial(ctx context.Context, url string) (*Conn, error) { return dial(ctx, url, nil) }
 
-func dial(ctx context.Context, url string, header http.Header) (*Conn, error) {
+// plainToken matches the tokens that a subprotocol's name can hold as they are.
+var plainToken = regexp.MustCompile(`^[\w.-]+$`)
+
+// DialAsPage is like [Dial], but sends the token as the browser module does: among the subprotocols, and not in the URL.
+func DialAsPage(ctx context.Context, url, token string) (*Conn, error) {
+	offer := "weft.token." + token
+	if !plainToken.MatchString(token) {
+		offer = "weft.base64url." + base64.RawURLEncoding.EncodeToString([]byte(token))
+	}
+	c, err := dial(ctx, url, nil, "weft", offer)
+	if err == nil && c.Subprotocol() != "weft" {
+		_ = c.CloseNow()
+		return nil, errors.New("the response lacks the header Sec-WebSocket-Protocol: weft, so browsers close the socket; every proxy must pass that header on, in both directions")
+	}
+	return c, err
+}
+
+func dial(ctx context.Context, url string, header http.Header, subprotocols ...string) (*Conn, error) {
 	c := &Conn{}
 	//nolint:bodyclose // Dial takes care of it
-	socket, answer, err := websocket.Dial(ctx, url, &websocket.DialOptions{HTTPHeader: header, OnPingReceived: func(context.Context, []byte) bool {
+	socket, answer, err := websocket.Dial(ctx, url, &websocket.DialOptions{HTTPHeader: header, Subprotocols: subprotocols, OnPingReceived: func(context.Context, []byte) bool {
 		if c.Pinged != nil {
 			c.Pinged()
 		}

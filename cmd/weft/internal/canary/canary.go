@@ -28,6 +28,8 @@ type Config struct {
 	// Room and Token are used by every client. The token must grant write access. The canary writes
 	// a single key, which leaves a tombstone.
 	Room, Token string
+	// TokenInURL sends the token as the published client does, and not in a header as the browser module does.
+	TokenInURL bool
 	// Client is the part of each client id before the colon, so a token restricted to this client
 	// works.
 	Client string
@@ -126,7 +128,7 @@ func (c Config) patch(ctx context.Context, writer *client, clients []*client, id
 func (c Config) connect(ctx context.Context, clients []*client) error {
 	return c.runStep(ctx, func(*client) string { return "connect" }, clients, func(ctx context.Context, k *client) (time.Duration, error) {
 		began := time.Now()
-		err := k.connect(ctx, c.Room, c.Token)
+		err := k.connect(ctx, c)
 		return time.Since(began), err
 	})
 }

@@ -21,8 +21,13 @@ type client struct {
 const maxMessageBytes = 64 << 20
 
 // connect joins the room and waits until the server has sent its content.
-func (k *client) connect(ctx context.Context, room, token string) (err error) {
-	if k.socket, err = canvas.Dial(ctx, canvas.URL(k.url, room, k.id, token)); err != nil {
+func (k *client) connect(ctx context.Context, c Config) (err error) {
+	if c.TokenInURL {
+		k.socket, err = canvas.Dial(ctx, canvas.URL(k.url, c.Room, k.id, c.Token))
+	} else {
+		k.socket, err = canvas.DialAsPage(ctx, canvas.URL(k.url, c.Room, k.id, ""), c.Token)
+	}
+	if err != nil {
 		return err
 	}
 	k.socket.SetReadLimit(maxMessageBytes)

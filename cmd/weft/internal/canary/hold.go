@@ -29,7 +29,7 @@ func HoldIdle(ctx context.Context, c Config) (between time.Duration, err error) 
 		}
 	}}
 	defer k.close(false)
-	if err := k.connect(ctx, c.Room, c.Token); err != nil {
+	if err := k.connect(ctx, c); err != nil {
 		return 0, err
 	}
 	reading, stop := context.WithCancel(ctx)

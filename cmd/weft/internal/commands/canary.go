@@ -18,7 +18,7 @@ func (p program) canary() cli.Command {
 	var (
 		room, token, client, role string
 		timeout                   time.Duration
-		every                     bool
+		every, inURL              bool
 		auth                      settings.Auth
 		server                    settings.Addresses
 	)
@@ -27,6 +27,7 @@ func (p program) canary() cli.Command {
 		{Name: "room", FlagOnly: true, Kind: settings.NonEmpty(&room, "ID"), Default: "weft-canary", Usage: "room to join"},
 		{Name: "token", FlagOnly: true, Kind: settings.Text(&token, "TOKEN"), Secret: true, Usage: "token with write access to that room; by default one is signed with the server's secret"},
 		{Name: "client", FlagOnly: true, Kind: settings.NonEmpty(&client, "ID"), Default: "weft-canary", Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
+		tokenInURLSwitch(&inURL),
 		roleSetting(&role, "role in the token, if the server's rules have roles; it must be allowed to create and delete any component"),
 		{Name: "timeout", FlagOnly: true, Kind: settings.Duration(&timeout, time.Millisecond), Default: "10s", Usage: "timeout for the whole check"},
 		{Name: "every-address", FlagOnly: true, Kind: settings.Switch(&every), Default: "false", Usage: "join through every address that a URL's host resolves to, such as all pods behind a headless service; addresses where nothing listens are skipped. For ws:// and http:// only"},
@@ -56,9 +57,14 @@ func (p program) canary() cli.Command {
 				return asUsageError(err)
 			}
 		}
-		err := canary.Run(ctx, canary.Config{URLs: urls, Room: room, Client: client, Token: token, Report: p.Stdout})
+		err := canary.Run(ctx, canary.Config{URLs: urls, Room: room, Client: client, Token: token, TokenInURL: inURL, Report: p.Stdout})
 		return asUsageError(err)
 	}}
+}
+
+func tokenInURLSwitch(to *bool) *settings.Setting {
+	return &settings.Setting{Name: "token-in-url", FlagOnly: true, Kind: settings.Switch(to), Default: "false",
+		Usage: "send the token in the URL, as the published client does, and not in the header Sec-WebSocket-Protocol, as the browser module does"}
 }
 
 // asUsageError distinguishes usage errors from server errors.

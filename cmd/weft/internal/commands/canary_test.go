@@ -4,8 +4,11 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -123,6 +126,47 @@ func TestCommandsUnderRoles(t *testing.T) {
 	for _, args := range [][]string{{"canary", url}, {"load", "--url", url, "--clients", "2", "--duration", "200ms", "--warmup", "0s"}} {
 		if code, out, stderr := weft.Run(t, clitest.WithSecret, append(args, "--role", "teacher")...); code != cli.ExitOK {
 			t.Errorf("%s: status %d: %s%s", args[0], code, out, stderr)
+		}
+	}
+}
+
+// No page of the browser module can join through a proxy that drops its header, in either direction.
+func TestCanarySendsItsTokenAsPagesDo(t *testing.T) {
+	t.Parallel()
+	const header = "Sec-WebSocket-Protocol"
+	s := weft.Start(t, nil, "--dev", "--store", "memory")
+	for _, drops := range []string{"", "request", "response"} {
+		var logged atomic.Bool
+		proxy := httptest.NewServer(&httputil.ReverseProxy{
+			Rewrite: func(r *httputil.ProxyRequest) {
+				r.SetURL(&url.URL{Scheme: "http", Host: s.Listen})
+				logged.Store(r.In.URL.Query().Has("token"))
+				if drops == "request" {
+					r.Out.Header.Del(header)
+				}
+			},
+			ModifyResponse: func(r *http.Response) error {
+				if drops == "response" {
+					r.Header.Del(header)
+				}
+				return nil
+			},
+		})
+		defer proxy.Close()
+		for _, token := range []string{"plain", `{"sub": "zoë"}`} {
+			code, _, stderr := weft.Run(t, nil, "canary", proxy.URL, "--token", token)
+			if fails := drops != ""; (code != cli.ExitOK) != fails || strings.Contains(stderr, header) != fails || logged.Load() {
+				t.Errorf("dropped from %q: status %d, token in the URL %t: %s", drops, code, logged.Load(), stderr)
+			}
+		}
+		if code, _, stderr := weft.Run(t, nil, "canary", proxy.URL, "--token", "plain", "--token-in-url"); code != cli.ExitOK {
+			t.Errorf("dropped from %q, with the token in the URL: status %d: %s", drops, code, stderr)
+		}
+		if drops == "" {
+			continue
+		}
+		if code, out, _ := weft.Run(t, nil, "doctor", "--api-url", s.Admin, "--url", proxy.URL, "--token", "plain"); code != 2 || !strings.Contains(out, header) {
+			t.Errorf("dropped from %q: the doctor exits with %d: %s", drops, code, out)
 		}
 	}
 }

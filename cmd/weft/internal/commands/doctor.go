@@ -40,6 +40,7 @@ type doctorOptions struct {
 	format  string
 
 	url, token, room, client string
+	tokenInURL               bool
 
 	redisFile, caFile, keyFile, peerListen string
 	cert                                   settings.RedisCert
@@ -60,6 +61,7 @@ func (o *doctorOptions) table() settings.Table {
 		{Name: "hold", FlagOnly: true, Kind: settings.Duration(&c.Hold, time.Millisecond), Default: "1m", Usage: "maximum time to hold the socket; two pings must arrive in that time"},
 		{Name: "room", FlagOnly: true, Kind: settings.NonEmpty(&o.room, "ID"), Default: "weft-doctor", Usage: "room that the socket joins"},
 		{Name: "token", FlagOnly: true, Kind: settings.Text(&o.token, "TOKEN"), Secret: true, Usage: "token for that room; by default one is signed with the server's secret"},
+		tokenInURLSwitch(&o.tokenInURL),
 		{Name: "client", FlagOnly: true, Kind: settings.NonEmpty(&o.client, "ID"), Default: "weft-doctor", Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
 	}}, o.server.group(), {Heading: "Server settings", Settings: append([]*settings.Setting{
 		{Name: "redis-url", Kind: settings.Redis(&c.Redis), Secret: true, Usage: "Redis of the cluster"},
@@ -145,7 +147,7 @@ func (o *doctorOptions) prepare(table settings.Table) (err error) {
 				return err
 			}
 		}
-		c.Balancer = &canary.Config{URLs: []string{o.url}, Room: o.room, Client: o.client, Token: o.token}
+		c.Balancer = &canary.Config{URLs: []string{o.url}, Room: o.room, Client: o.client, Token: o.token, TokenInURL: o.tokenInURL}
 	}
 	c.Ready = o.ready
 	return nil
