@@ -14,7 +14,7 @@ const module = "github.com/weftsync/weft/"
 // layers lists every package, from the bottom up. A package may import only those of earlier lines.
 // A name that ends in a slash is the folder of the names that follow it on its line.
 var layers = []string{
-	"internal/ canvas flow histogram jsonequal jsonid near osfile pieces rawtcp rollback roomkey sameorigin setting shorttext transient usertext varint engine/old wire/envelope internal/testutil/ poll program testrand",
+	"internal/ canvas flow histogram jsonequal jsonid near osfile pieces rawtcp rollback roomkey roomprefix sameorigin setting shorttext transient usertext varint engine/old wire/envelope internal/testutil/ poll program testrand",
 	"internal/ budget filestore journal logfile overload rolename span trace wire yamlfile internal/testutil/ redistest storeserver",
 	"internal/engine/rules room/protocol",
 	"internal/engine/ enginetest meta patch",

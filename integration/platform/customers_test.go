@@ -90,7 +90,8 @@ func (s shell) usage(flags string) (u apiv1.Usage) {
 
 const listIDs = "| tail -n +2 | cut -d' ' -f1"
 
-// twoCustomers makes acme's rooms, of which one is deleted and one has only a file, and the room of a customer whose name is longer.
+// twoCustomers makes acme's rooms, of which one is deleted and one has only a file, the room of a customer whose name is longer,
+// and a prefix that has only a file.
 const twoCustomers = `
 echo '[{"n/Note":{"_exists":true,"text":"hello","image":"plan"}}]' > note.json
 head -c 1000 /dev/zero > plan
@@ -101,6 +102,7 @@ for room in acme/plan-7 acme/old acme2/plan; do
   [ -z "$ARCHIVE" ] || weft versions $room --save first
 done
 weft files put acme/draft plan plan
+weft files put drafts/plan plan plan
 weft delete acme/old
 `
 
@@ -193,8 +195,10 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 		copying := sh.with("COPY=" + target)
 		copying.run(copyArchive + copyArchive + `weft archive verify --archive-url "$COPY"`)
 		copying.refuses(`weft archive copy --archive-url "$ARCHIVE" --to "$COPY" --prefix acme2/`, "another prefix")
-		sh.with("COPY=" + location(t)).notesUnmatchedPrefix(`weft archive copy --archive-url "$ARCHIVE" --to "$COPY"`)
-		sh.with("COPY=" + location(t)).findsRooms(`weft archive copy --archive-url "$ARCHIVE" --to "$COPY" --prefix acme/dr`)
+		second := sh.with("COPY=" + location(t))
+		second.refuses(`weft archive copy --archive-url "$ARCHIVE" --to "$COPY" --prefix 'acme/*'`, "a prefix is no pattern")
+		second.refuses(`weft archive copy --archive-url "$ARCHIVE" --to "$COPY" --prefix acme`, "letter or digit")
+		second.findsRooms(`weft archive copy --archive-url "$ARCHIVE" --to "$COPY" --prefix drafts/`)
 		moved := sh.at(startSite(t, weft, nodes, target))
 		moved.prints("weft rooms --deleted"+listIDs, "acme/old acme/plan-7")
 		moved.run("weft restore acme/old --version first; for room in old plan-7 draft; do weft files get acme/$room plan got; cmp got plan; done")
@@ -205,7 +209,7 @@ func followCustomersPage(t *testing.T, weft string, nodes int, location func(*te
 	sh.findsRooms("weft usage --prefix acme/")
 	sh.notesUnmatchedPrefix("weft check")
 	sh.notesUnmatchedPrefix("weft export --dir none")
-	sh.findsRooms("weft export --dir draft --prefix acme/dr") // which has only a file
+	sh.findsRooms("weft export --dir draft --prefix drafts/") // which has only a file
 	sh.run(exportImport)
 	sh.at(other).prints("weft rooms"+listIDs, "acme/plan-7")
 	sh.at(other).run("weft files get acme/plan-7 plan got; weft files get acme/draft plan got")

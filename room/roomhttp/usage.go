@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weftsync/weft/internal/apiv1"
+	"github.com/weftsync/weft/internal/roomprefix"
 	"github.com/weftsync/weft/room"
 )
 
@@ -15,13 +16,16 @@ func (a *api) usageOperations() []operation {
 	return []operation{{
 		method: "GET", path: "/v1/usage", id: "getUsage", scope: RoomsRead,
 		summary: "Counts rooms, sessions and stored bytes, such as those of one customer. A key that is limited to some rooms counts only those.",
-		params:  []*huma.Param{prefixParam},
+		params:  []*huma.Param{query("prefix", "string", "Only rooms whose ids begin with this prefix, such as `acme/`. It must not end in a letter or digit.")},
 		status:  http.StatusOK, responseBody: asJSON(apiv1.Usage{}), errors: []int{http.StatusNotImplemented},
 		do: a.getUsage,
 	}}
 }
 
 func (a *api) getUsage(x *exchange) error {
+	if err := roomprefix.Check(x.text("prefix")); err != nil {
+		return problem(http.StatusBadRequest, "prefix %s", err)
+	}
 	var usage apiv1.Usage
 	for rooms, err := range a.permittedRooms(x, room.ListOptions{Prefix: x.text("prefix"), Limit: maxLimit, Deleted: true}) {
 		if err != nil {

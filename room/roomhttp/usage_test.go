@@ -30,6 +30,7 @@ func TestUsageAndListsByPrefix(t *testing.T) {
 			t.Errorf("%q uses %+v, want %+v", prefix, got, want)
 		}
 	}
+	x.get("/v1/usage?prefix=a1", key...).refused(http.StatusBadRequest, "letter or digit")
 
 	for query, want := range map[string]string{"": "a12/x", "&deleted=false": "a12/x", "&deleted=true": "a12/deleted a12/x"} {
 		if got := x.list("/v1/rooms?prefix=a12/"+query, key...); got != want {

@@ -91,6 +91,7 @@ type CopyOptions struct {
 	Quick bool
 	// Prefix, unless it is empty, selects the rooms whose ids begin with it. The target is then an archive of its own, whose
 	// id follows from this archive's id and the prefix. It gets no cluster name, no revocations and nothing about other rooms.
+	// For a new target, the prefix must select a room, and must not end in a letter or digit: c1 would take c12 too.
 	Prefix string
 }
 

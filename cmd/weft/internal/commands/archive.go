@@ -15,6 +15,7 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/roomprefix"
 	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/store/archive"
@@ -126,7 +127,7 @@ func (p program) archiveCopy() cli.Command {
 		o  archive.CopyOptions
 	)
 	own := to.Flags("to", "where the copy is kept, in the form of archive-url: an empty location, or an earlier copy, which gets only what has changed")
-	prefix := prefixFlag(&o.Prefix, "copy only the rooms whose ids begin with this, to an archive of their own, without revocations")
+	prefix := prefixFlag(&o.Prefix, "copy only the rooms whose ids begin with this, such as acme/, to an archive of their own, without revocations. For a new copy, it must match a room, and must not end in a letter or digit")
 	own = append(own, prefix,
 		&settings.Setting{Name: "quick", FlagOnly: true, Kind: settings.Switch(&o.Quick), Default: "false",
 			Usage: "do not check the objects that are already in the copy for damage"},
@@ -154,7 +155,11 @@ func (p program) archiveCopy() cli.Command {
 		defer closeCopy()
 		warnOfMissingWAL(ctx, a, p.Stderr)
 		w := p.newWalk("copied")
-		if err = w.end(a.CopyWith(ctx, c, o, w.each)); err == nil && w.last.Rooms+w.last.Objects == 0 {
+		err = a.CopyWith(ctx, c, o, w.each)
+		if errors.Is(err, roomprefix.ErrOpenEnded) {
+			return checkCustomer(o.Prefix)
+		}
+		if err = w.end(err); err == nil && w.last.Rooms+w.last.Objects == 0 {
 			p.noteUnmatched("copy", o.Prefix, false)
 		}
 		return err

@@ -12,15 +12,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"unicode"
-	"unicode/utf8"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
-	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room"
 )
@@ -41,9 +38,6 @@ type failedRoom struct {
 }
 
 func (d *deletion) byPrefix(ctx context.Context) error {
-	if last, _ := utf8.DecodeLastRuneInString(d.prefix); unicode.In(last, unicode.Letter, unicode.Number, unicode.Mark) {
-		return settings.Invalid("prefix", "must not end in a letter or digit, since c1 would take c12 too: end it with your separator, as in c1/")
-	}
 	sizes, err := d.list(ctx)
 	if err != nil {
 		return fmt.Errorf("nothing was %sd, since the rooms cannot be listed: %w", d.verb(), err)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/roomprefix"
 )
 
 // prefixFlag selects rooms by the beginning of their ids, such as those of one customer.
@@ -19,6 +20,14 @@ func checkPrefix(prefix *settings.Setting, named []string) error {
 		return prefix.Invalid("is empty, which would take all rooms")
 	case prefix.IsSet() && len(named) > 0:
 		return prefix.Invalid("cannot be set together with the name of a room")
+	}
+	return nil
+}
+
+// checkCustomer refuses a prefix that could also take another customer's rooms.
+func checkCustomer(prefix string) error {
+	if err := roomprefix.Check(prefix); err != nil {
+		return settings.Invalid("prefix", "%w", err)
 	}
 	return nil
 }

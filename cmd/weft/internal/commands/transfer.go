@@ -32,7 +32,7 @@ func (p program) export() cli.Command {
 		asJSON bool
 	)
 	when := asOf.settings("write the documents of the named rooms as they were at this moment")
-	byPrefix := prefixFlag(&prefix, "only the rooms whose ids begin with this, and no revocations")
+	byPrefix := prefixFlag(&prefix, "only the rooms whose ids begin with this, such as acme/, and no revocations. It must not end in a letter or digit")
 	table := append(settings.Table{{Settings: append([]*settings.Setting{
 		{Name: "dir", FlagOnly: true, Kind: settings.Text(&dir, "FOLDER"), Usage: "output folder, created if missing, with one file per room in the format of `weft serve --data-dir`. Existing files of exported rooms are replaced, but those of deleted rooms move to its folder .weft.deleted"},
 		byPrefix,
@@ -40,7 +40,7 @@ func (p program) export() cli.Command {
 	}, when...)}}, from.groups()...)
 	return cli.Command{Name: "export", Args: "[ROOM…]", Usage: "write rooms, with their files and bans, to a folder; if none are named, all rooms, deletions and revocations", Table: table, InFile: inServerFile(), Locate: from.locate, Run: func(ctx context.Context, sources settings.Sources) (err error) {
 		ids, problems := table.Read(sources)
-		if err := cmp.Or(cmp.Or(problems...), checkPrefix(byPrefix, ids), rejectEmptyFlags(when), asOf.check(), from.check()); err != nil {
+		if err := cmp.Or(cmp.Or(problems...), checkPrefix(byPrefix, ids), checkCustomer(prefix), rejectEmptyFlags(when), asOf.check(), from.check()); err != nil {
 			return err
 		}
 		if dir == "" {

@@ -238,3 +238,19 @@ func TestInvalidLocations(t *testing.T) {
 		}
 	}
 }
+
+func TestPrefixThatCouldTakeAnotherCustomer(t *testing.T) {
+	t.Parallel()
+	url, archive := weft.Start(t, clitest.WithSecret, "--rules", "{}").Admin, "file://"+t.TempDir()
+	weft.Run(t, nil, "archive", "init", "--archive-url", archive)
+	for command, refuses := range map[string]bool{
+		"export --dir " + t.TempDir(): true, "usage": true, "delete --yes": true,
+		"archive copy --archive-url " + archive + " --to " + t.TempDir(): true,
+		"rooms": false, "check": false, "files prune": false,
+	} {
+		code, _, stderr := weft.Run(t, map[string]string{"WEFT_API_URL": url}, append(strings.Fields(command), "--prefix", "c1")...)
+		if refuses && (code != 2 || !strings.Contains(stderr, "prefix: must not end in a letter or digit")) || !refuses && code != 0 {
+			t.Errorf("%s: status %d, %s", command, code, stderr)
+		}
+	}
+}

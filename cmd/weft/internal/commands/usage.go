@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
@@ -13,9 +14,9 @@ func (p program) usage() cli.Command {
 		r      remote
 		prefix string
 	)
-	byPrefix := prefixFlag(&prefix, "only the rooms whose ids begin with this")
+	byPrefix := prefixFlag(&prefix, "only the rooms whose ids begin with this, such as acme/. It must not end in a letter or digit")
 	return p.remote("usage", "", "count rooms, sessions and stored bytes", []*settings.Setting{byPrefix}, &r, func(ctx context.Context, _ []string) error {
-		if err := checkPrefix(byPrefix, nil); err != nil {
+		if err := cmp.Or(checkPrefix(byPrefix, nil), checkCustomer(prefix)); err != nil {
 			return err
 		}
 		request := get("/usage")

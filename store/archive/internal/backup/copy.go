@@ -48,10 +48,10 @@ func Copy(ctx context.Context, st, target *rooms.Store, log Log, o Options, repo
 	if len(o.Prefix) > format.MaxID {
 		return fmt.Errorf("the prefix is longer than any room's id, which has at most %d bytes", format.MaxID)
 	}
-	if err := prepareTarget(ctx, target); err != nil {
+	c := &copier{Options: o, from: st, to: target, log: log, walk: walk{report: report, prefix: o.Prefix}}
+	if err := c.prepareTarget(ctx); err != nil {
 		return err
 	}
-	c := &copier{Options: o, from: st, to: target, log: log, walk: walk{report: report, prefix: o.Prefix}}
 	c.problem(log.Err)
 	if err := c.copyRooms(ctx); err != nil {
 		return err
@@ -153,11 +153,15 @@ func checkTarget(ctx context.Context, st *rooms.Store) (format.LeaseRecord, form
 }
 
 // prepareTarget checks the target, and marks an empty location as an unfinished copy.
-func prepareTarget(ctx context.Context, st *rooms.Store) error {
+func (c *copier) prepareTarget(ctx context.Context) error {
+	st := c.to
 	_, _, err := checkTarget(ctx, st)
 	if err == nil {
 		return st.CheckConditionalWrites(ctx)
 	} else if !errors.Is(err, objects.ErrNotFound) {
+		return err
+	}
+	if err := c.checkNewPrefix(ctx); err != nil {
 		return err
 	}
 	if heads, err := st.List(ctx, format.HeadsPrefix, "", 1); err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/weftsync/weft/store/archive"
 	. "github.com/weftsync/weft/store/archive/internal/fixture"
 	"github.com/weftsync/weft/store/archive/internal/format"
+	"github.com/weftsync/weft/store/archive/internal/objects"
 )
 
 func TestCopyByPrefixTakesNothingElse(t *testing.T) {
@@ -36,4 +37,30 @@ func TestCopyByPrefixTakesNothingElse(t *testing.T) {
 		FailsWith(t, s.Archive.CopyWith(t.Context(), to.Config, archive.CopyOptions{Prefix: prefix}, nil), archive.ErrUnfit)
 	}
 	FailsWith(t, NewSite(t).Archive.CopyWith(t.Context(), to.Config, archive.CopyOptions{Prefix: "c1/"}, nil), archive.ErrUnfit)
+}
+
+func TestMistakenPrefixClaimsNoTarget(t *testing.T) {
+	s, to := NewSite(t), EmptySite(t)
+	s.Owner("c1/a", nil).Edit("mine").Write()
+	s.Owner("c12/a", nil).Edit("theirs").Write()
+	for prefix, want := range map[string]string{"c1": "letter or digit", "c1/é": "letter or digit", "c1.": "no room", "c1/*": "no room"} {
+		if err := s.Archive.CopyWith(t.Context(), to.Config, archive.CopyOptions{Prefix: prefix}, nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", prefix, err)
+		}
+		Equals(t, "objects in the target", len(to.Keys("")), 0)
+	}
+	Succeeds(t, s.Archive.CopyWith(t.Context(), to.Config, archive.CopyOptions{Prefix: "c1/"}, nil))
+}
+
+func TestCopyThatExistsIsContinuedWithAnyPrefix(t *testing.T) {
+	s := NewSite(t)
+	s.Owner("c1/a", nil).Edit("mine").Write()
+	for prefix, heads := range map[string]int{"c1": 1, "none/": 0} {
+		to := EmptySite(t)
+		record := format.LeaseRecord{ID: format.PartID(s.Archive.ID(), prefix), Format: format.Version, Unfinished: true}
+		target := &objects.Store{Backend: to.Config.Backend}
+		Succeeds(t, target.PutLeaseRecord(t.Context(), record, ""))
+		Succeeds(t, s.Archive.CopyWith(t.Context(), to.Config, archive.CopyOptions{Prefix: prefix}, nil))
+		Equals(t, "heads", len(to.Keys(format.HeadsPrefix)), heads)
+	}
 }

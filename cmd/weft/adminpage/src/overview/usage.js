@@ -8,6 +8,9 @@ import { messageOf, requestJSON } from '../server.js'
 /** The server reads every room with the prefix, so the page asks only after a pause in typing, and does not poll. */
 const typingPause = 400
 
+/** The server counts no other prefix, since c1 would count c12 too. */
+const endsInSeparator = /[^\p{L}\p{N}\p{M}]$/u
+
 export class Usages {
   #asking = new AbortController()
   #view
@@ -22,9 +25,10 @@ export class Usages {
     this.#asking.abort()
     this.#asking = new AbortController()
     const ended = AbortSignal.any([this.#view.ended, this.#asking.signal])
-    const line = h('span', '', prefix && 'Adding up…') // a late answer fills one that is no longer shown
+    const isCustomer = endsInSeparator.test(prefix)
+    const line = h('span', '', isCustomer ? 'Adding up…' : '') // a late answer fills one that is no longer shown
     this.#view.get('usage').replaceChildren(line)
-    if (prefix) setTimeout(() => void load(ended, prefix, line), typingPause)
+    if (isCustomer) setTimeout(() => void load(ended, prefix, line), typingPause)
   }
 }
 
