@@ -57,8 +57,12 @@ func (h *historyNode) play(r replay.Recording, id string, limit int64) (edits in
 	session, err := h.manager.Connect(h.ctx, id, room.ConnectOptions{Socket: silentSocket{}, Client: replay.NewUUID(), Grant: grant})
 	h.check(err)
 	defer session.Leave()
-	before, err := h.manager.Info(h.ctx, id)
-	h.check(err)
+	timestamp := func() int64 {
+		info, err := h.manager.Info(h.ctx, id)
+		h.check(err)
+		return info.Timestamp
+	}
+	var first int64 // the timestamp of the first edit, which may jump
 	var due int64 // 0 while everything is saved
 	for _, m := range r {
 		if edits == limit {
@@ -73,11 +77,12 @@ func (h *historyNode) play(r replay.Recording, id string, limit int64) (edits in
 			if edits++; due == 0 {
 				due = m.Ms + h.interval.Milliseconds()
 			}
+			if edits == 1 {
+				first = timestamp()
+			}
 		}
 	}
-	after, err := h.manager.Info(h.ctx, id)
-	h.check(err)
-	if applied := after.Timestamp - before.Timestamp; applied != edits {
+	if applied := timestamp() - first + 1; edits > 0 && applied != edits {
 		h.failf("the room applied %d of %d edits", applied, edits)
 	}
 	h.check(h.manager.Flush(h.ctx, id))

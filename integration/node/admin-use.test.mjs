@@ -224,6 +224,17 @@ test('keys and finding things', { timeout: 180_000 }, async (t) => {
     await page.context().close()
   })
 
+  await t.test('a jump of the timestamp counts as one change', async () => {
+    await call('PUT', 'rooms/jumps', { timestamp: 1, state: { 'a/note': { _exists: true } } })
+    const page = await open(browser, admin)
+    await page.getByRole('searchbox').fill('jumps')
+    await until('the search', async () => (await page.locator('#room-list tr').allTextContents()).join().match(/^jumps[^,]*$/))
+    const { timestamp } = await call('PATCH', 'rooms/jumps/document', { documentPatches: [{ 'a/note': { x: 1 } }] })
+    assert.ok(timestamp > 1e12, 'the timestamp has jumped')
+    assert.match(await page.locator('#room-list .busy').textContent(), /^\d(\.\d)?\/s$/)
+    await page.context().close()
+  })
+
   await t.test('the search ignores spaces, says how it matches, and opens the quieter rooms', async () => {
     for (let n = 0; n < 251; n++) await call('PUT', `rooms/acme%2F${n}`)
     const page = await open(browser, admin)

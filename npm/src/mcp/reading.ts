@@ -118,7 +118,7 @@ function historyRow(
 export async function recentChanges(run: Run, { board: room, since: given }: Inputs['recent_changes'], call: Call): Promise<string> {
   const view = await run.view(room)
   if (given !== undefined && given > view.timestamp)
-    throw new TypeError(`since counts changes and is no time. Give a number up to ${view.timestamp}, or leave it out.`)
+    throw new TypeError(`since is a timestamp of the board, and no time of day. Give a number up to ${view.timestamp}, or leave it out.`)
   const memory = run.memory(room)
   const history = await run.weft.listHistory({ room, limit: 10 }).catch(ignoreStatuses(404, 501))
   const since = given ?? memory.lastRead ?? Math.max(0, (history?.items.at(-1)?.from ?? 0) - 1)

@@ -5,13 +5,22 @@ import { Usages } from './usage.js'
 
 /** @import { View } from '../view.js' */
 /** @import { Numbers } from './numbers.js' */
-/** @typedef {RoomInfo & { pass: number, rate: number, samples: { at: number, timestamp: number }[] }} Tracked */
+/** @typedef {RoomInfo & { pass: number, rate: number, samples: { at: number, changes: number }[] }} Tracked `changes` counts from the first sample on. */
 
 // There may be many rooms, so each poll fetches one page in the order of their ids, and wraps around at the end.
 const roomsAtOnce = 200
 const maxRooms = 20_000
 const firstRows = 50
 const moreRows = 500
+
+/** A timestamp rises by one with each change, or jumps to the clock, which gains this much in half a second. */
+const smallestJump = 50_000
+
+/**
+ * Returns how many changes have moved a room's timestamp. A jump hides their number, and counts as one.
+ * @type {(from: number, to: number) => number}
+ */
+const changesBetween = (from, to) => (to - from >= smallestJump ? 1 : Math.max(0, to - from))
 
 /** What is known of the rooms with one prefix. */
 class Survey {
@@ -32,11 +41,13 @@ class Survey {
   note({ items, next }) {
     const at = Date.now()
     for (const room of items) {
-      const had = this.rooms.get(room.id)?.samples ?? []
-      if (had.length === 0 && this.rooms.size >= maxRooms) continue
-      const samples = [...had.filter((s, n) => at - s.at < 11_000 || n === had.length - 1), { at, timestamp: room.timestamp }]
-      const first = samples[0] ?? { at, timestamp: room.timestamp }
-      const changes = room.timestamp - first.timestamp
+      const known = this.rooms.get(room.id)
+      if (!known && this.rooms.size >= maxRooms) continue
+      const had = known?.samples ?? []
+      const sample = { at, changes: (had.at(-1)?.changes ?? 0) + changesBetween((known ?? room).timestamp, room.timestamp) }
+      const samples = [...had.filter((s, n) => at - s.at < 11_000 || n === had.length - 1), sample]
+      const first = samples[0] ?? sample
+      const changes = sample.changes - first.changes
       this.rooms.set(room.id, { ...room, pass: this.passes, samples, rate: changes > 0 ? (changes * 1000) / (at - first.at) : 0 })
     }
     this.after = next
