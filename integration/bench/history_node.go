@@ -63,7 +63,7 @@ func (h *historyNode) play(r replay.Recording, id string, limit int64) (edits in
 		return info.Timestamp
 	}
 	var first int64 // the timestamp of the first edit, which may jump
-	var due int64 // 0 while everything is saved
+	var due int64   // 0 while everything is saved
 	for _, m := range r {
 		if edits == limit {
 			break

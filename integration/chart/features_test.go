@@ -519,4 +519,7 @@ func TestRulesAreFiles(t *testing.T) {
 	if checksums[0] != checksums[1] {
 		t.Error("other rules restart the pods")
 	}
+	if _, err := install(merge(parse(t, plain), parse(t, `rules: {content: ""}`))); err == nil || !strings.Contains(err.Error(), "write {}") {
+		t.Errorf("an empty rules file: %v", err)
+	}
 }
