@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
@@ -27,6 +28,8 @@ type Client struct {
 	Repair bool
 	// Progress, if set, lets any request that the server has refused be repeated for as long as the server makes progress.
 	Progress *Progress
+	// Waits, if set, explains why requests take long.
+	Waits *Waits
 }
 
 // Request is an API request.
@@ -91,6 +94,8 @@ const (
 
 // Do sends r and returns the response if it succeeded. The caller must close the body.
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
+	var refusal atomic.Pointer[Problem]
+	defer c.explain(ctx, &refusal)()
 	for try := 1; ; try++ {
 		response, pause, err := c.attempt(ctx, r)
 		c.Progress.note(r, err)
@@ -98,6 +103,8 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		if pause == 0 || !mayRetry {
 			return response, err
 		}
+		problem, _ := errors.AsType[*Problem](err)
+		refusal.Store(problem)
 		if !flow.Sleep(ctx, min(pause, maxRetryDelay), nil) {
 			return nil, context.Cause(ctx)
 		}

@@ -39,7 +39,7 @@ type Program struct {
 
 // NewProgram returns a program with an environment in the form of [os.Environ].
 func NewProgram(b Build, environ []string, stdout, stderr io.Writer) *Program {
-	return &Program{Env: settings.Environment(environ), Stdout: textWriter{stdout}, Stderr: textWriter{stderr}, Build: b}
+	return &Program{Env: settings.Environment(environ), Stdout: &textWriter{to: stdout}, Stderr: &textWriter{to: stderr}, Build: b}
 }
 
 // Command is a weft subcommand.

@@ -4,16 +4,22 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 )
 
 // textWriter is the standard output and standard error of every command. It escapes control characters, so that text
 // from users and servers cannot send commands to a terminal. Line ends and tabs pass. Each write must hold whole
-// characters.
-type textWriter struct{ to io.Writer }
+// characters. It is safe for concurrent use.
+type textWriter struct {
+	mu sync.Mutex
+	to io.Writer
+}
 
-func (w textWriter) Write(text []byte) (int, error) {
+func (w *textWriter) Write(text []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	if _, err := io.WriteString(w.to, Escape(string(text), true)); err != nil {
 		return 0, err
 	}
@@ -23,7 +29,7 @@ func (w textWriter) Write(text []byte) (int, error) {
 // Unescaped returns the writer beneath a [textWriter]. It is for Weft's own escape codes, and for
 // YAML, whose encoder escapes control characters itself and whose plain values have no escapes.
 func Unescaped(w io.Writer) io.Writer {
-	if text, ok := w.(textWriter); ok {
+	if text, ok := w.(*textWriter); ok {
 		return text.to
 	}
 	return w

@@ -248,7 +248,7 @@ func (p program) archiveWarm() cli.Command {
 	table := settings.Table{{Settings: []*settings.Setting{
 		{Name: "undo", FlagOnly: true, Kind: settings.Switch(&undo), Default: "false", Usage: "let unused rooms leave Redis again"},
 	}}, at.group()}
-	return cli.Command{Name: "archive warm", Usage: "bring all of a running cluster's rooms back to Redis and keep them there, before a rollback or to stop using the archive", Table: table, InFile: inServerFile(), Locate: at.locate, Run: func(ctx context.Context, from settings.Sources) error {
+	return cli.Command{Name: "archive warm", Usage: "bring all of a running cluster's rooms back to Redis and keep them there, before a rollback or to stop using the archive", Table: table, InFile: inServerFile(), Locate: p.locate(&at), Run: func(ctx context.Context, from settings.Sources) error {
 		if err := flagsOnly(table, from); err != nil {
 			return err
 		}

@@ -33,7 +33,7 @@ func (p program) check() cli.Command {
 		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&dryRun), Default: "false", Usage: "with --repair, change nothing, and list what would be repaired"},
 		jsonSwitch(&r.asJSON, "print the rooms that break the rules, were repaired or have failed as JSON"),
 	}}, r.group()}
-	return cli.Command{Name: "check", Args: "[ROOM…]", Usage: "find or repair violations of the server's rules in stored rooms; checks all rooms by default", Table: table, InFile: inServerFile(), Locate: r.locate, Run: func(ctx context.Context, from settings.Sources) error {
+	return cli.Command{Name: "check", Args: "[ROOM…]", Usage: "find or repair violations of the server's rules in stored rooms; checks all rooms by default", Table: table, InFile: inServerFile(), Locate: p.locate(&r.target), Run: func(ctx context.Context, from settings.Sources) error {
 		ids, problems := table.Read(from)
 		if err := cmp.Or(cmp.Or(problems...), checkPrefix(byPrefix, ids)); err != nil {
 			return err

@@ -33,7 +33,7 @@ func (p program) delete() cli.Command {
 		jsonSwitch(&d.server.asJSON, "print the API's response; with --prefix, the counts and the failures"),
 	}}, d.server.group()}
 	const usage = "delete a room, or all rooms with a prefix, and disconnect their clients"
-	return cli.Command{Name: "delete", Args: "[ROOM]", Usage: usage, Table: table, InFile: inServerFile(), Locate: d.server.locate, Run: func(ctx context.Context, from settings.Sources) error {
+	return cli.Command{Name: "delete", Args: "[ROOM]", Usage: usage, Table: table, InFile: inServerFile(), Locate: p.locate(&d.server.target), Run: func(ctx context.Context, from settings.Sources) error {
 		ids, problems := table.Read(from)
 		if err := cmp.Or(cmp.Or(problems...), checkPrefix(byPrefix, ids), checkCustomer(d.prefix), rejectEmptyFlags([]*settings.Setting{user})); err != nil {
 			return err

@@ -107,7 +107,7 @@ func (p program) filesPrune() cli.Command {
 		jsonSwitch(&run.server.asJSON, "print the result for each room as JSON"),
 	}}, run.server.group()}
 	const usage = "remove the files that neither a room's document nor its history refers to; checks all rooms by default"
-	return cli.Command{Name: "files prune", Args: "[ROOM…]", Usage: usage, Table: table, InFile: inServerFile(), Locate: run.server.locate, Run: func(ctx context.Context, from settings.Sources) (err error) {
+	return cli.Command{Name: "files prune", Args: "[ROOM…]", Usage: usage, Table: table, InFile: inServerFile(), Locate: p.locate(&run.server.target), Run: func(ctx context.Context, from settings.Sources) (err error) {
 		ids, problems := table.Read(from)
 		if err := cmp.Or(cmp.Or(problems...), checkPrefix(byPrefix, ids)); err != nil {
 			return err

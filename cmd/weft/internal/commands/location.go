@@ -24,6 +24,7 @@ import (
 	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
@@ -323,6 +324,8 @@ const (
 	evictAfter = time.Millisecond
 	// closeTimeout is the timeout for closing storage that was opened directly.
 	closeTimeout = 30 * time.Second
+	// joinExplainDelay is longer than the waits of an ordinary start as a cluster's node.
+	joinExplainDelay = 2 * time.Second
 	// archiveTimeout is the time for writing a cluster's rooms to its archive after a command.
 	archiveTimeout = 30 * time.Minute
 	// commandNode is the name under which a command acts as a node.
@@ -400,9 +403,14 @@ func openAlone(ctx context.Context, a *archive.Archive, ruleSet *room.Rules, std
 // reads the data in Redis exactly as a node would.
 func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
 	redis.SetLogger(discardRedisLog{})
+	explainAt := time.Now().Add(joinExplainDelay)
 	starting, onWait, cancel := assembly.JoinTimeout(ctx, closeTimeout, func(why error) {
-		if errors.Is(why, cluster.ErrMigrating) {
+		switch {
+		case errors.Is(why, cluster.ErrMigrating):
 			fmt.Fprintf(stderr, "weft: %s\n", why)
+		case time.Now().After(explainAt):
+			explainAt = time.Now().Add(closeTimeout)
+			noteWait(stderr, shorttext.OneLine(why))
 		}
 	}, fmt.Errorf("timeout after %s", closeTimeout))
 	defer cancel()

@@ -32,7 +32,7 @@ type remote struct {
 // remote builds a command that calls a running server and takes the arguments named in args.
 func (p program) remote(name, args, usage string, own []*settings.Setting, r *remote, do func(ctx context.Context, args []string) error) cli.Command {
 	table := settings.Table{{Settings: append(own, jsonSwitch(&r.asJSON, "print the API's response"))}, r.group()}
-	return cli.Command{Name: name, Args: args, Usage: usage, Table: table, InFile: inServerFile(), Locate: r.locate, Run: func(ctx context.Context, from settings.Sources) error {
+	return cli.Command{Name: name, Args: args, Usage: usage, Table: table, InFile: inServerFile(), Locate: p.locate(&r.target), Run: func(ctx context.Context, from settings.Sources) error {
 		given, problems := table.Read(from)
 		if err := cmp.Or(problems...); err != nil {
 			return err

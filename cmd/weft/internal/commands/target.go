@@ -24,6 +24,14 @@ func (s *target) group() settings.Group {
 	}}
 }
 
+// locate returns the [cli.Command.Locate] of a command that calls s, and has the command say why it waits.
+func (p program) locate(s *target) func(settings.Addresses) {
+	return func(a settings.Addresses) {
+		s.locate(a)
+		s.Waits = &client.Waits{Report: func(why string) { noteWait(p.Stderr, why) }}
+	}
+}
+
 // locate takes the server's address from its own settings, unless api-url is set.
 func (s *target) locate(a settings.Addresses) {
 	s.addresses = a

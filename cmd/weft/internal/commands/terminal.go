@@ -155,6 +155,14 @@ func (p *progress) clear() {
 	}
 }
 
+// noteWait says why a command waits, in place of any status line.
+func noteWait(stderr io.Writer, why string) {
+	if isTerminal(stderr) {
+		fmt.Fprint(cli.Unescaped(stderr), clearLine)
+	}
+	fmt.Fprintf(stderr, "weft: still trying: %s\n", why)
+}
+
 // isTerminal reports whether w is a terminal.
 func isTerminal(w io.Writer) bool {
 	file, ok := cli.Unescaped(w).(*os.File)

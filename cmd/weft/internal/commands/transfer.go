@@ -38,7 +38,7 @@ func (p program) export() cli.Command {
 		byPrefix,
 		jsonSwitch(&asJSON, "print the result for each room as JSON"),
 	}, when...)}}, from.groups()...)
-	return cli.Command{Name: "export", Args: "[ROOM…]", Usage: "write rooms, with their files and bans, to a folder; if none are named, all rooms, deletions and revocations", Table: table, InFile: inServerFile(), Locate: from.locate, Run: func(ctx context.Context, sources settings.Sources) (err error) {
+	return cli.Command{Name: "export", Args: "[ROOM…]", Usage: "write rooms, with their files and bans, to a folder; if none are named, all rooms, deletions and revocations", Table: table, InFile: inServerFile(), Locate: p.locate(&from.target), Run: func(ctx context.Context, sources settings.Sources) (err error) {
 		ids, problems := table.Read(sources)
 		if err := cmp.Or(cmp.Or(problems...), checkPrefix(byPrefix, ids), checkCustomer(prefix), rejectEmptyFlags(when), asOf.check(), from.check()); err != nil {
 			return err
@@ -95,7 +95,7 @@ func (p program) imports() cli.Command {
 		user,
 		jsonSwitch(&asJSON, "print the result for each room as JSON"),
 	}}}, to.destinationGroups()...)
-	return cli.Command{Name: "import", Args: "FOLDER|FILE…", Usage: "import an export, a data folder written by Weft or the published server, or files of single rooms", Table: table, InFile: inServerFile(), Locate: to.locate, Run: func(ctx context.Context, sources settings.Sources) (err error) {
+	return cli.Command{Name: "import", Args: "FOLDER|FILE…", Usage: "import an export, a data folder written by Weft or the published server, or files of single rooms", Table: table, InFile: inServerFile(), Locate: p.locate(&to.target), Run: func(ctx context.Context, sources settings.Sources) (err error) {
 		paths, problems := table.Read(sources)
 		if err := cmp.Or(cmp.Or(problems...), rejectEmptyFlags([]*settings.Setting{user}), to.check()); err != nil {
 			return err
@@ -161,7 +161,7 @@ func (p program) restore() cli.Command {
 		user,
 		jsonSwitch(&asJSON, "print the document's timestamp and the numbers of shapes and components as JSON"),
 	)}}, to.destinationGroups()...)
-	return cli.Command{Name: "restore", Args: "ROOM", Usage: "put a room back to an earlier moment, a version or a file, as edits that all clients see and that reconnecting clients do not undo", Table: table, InFile: inServerFile(), Locate: to.locate, Run: func(ctx context.Context, from settings.Sources) (err error) {
+	return cli.Command{Name: "restore", Args: "ROOM", Usage: "put a room back to an earlier moment, a version or a file, as edits that all clients see and that reconnecting clients do not undo", Table: table, InFile: inServerFile(), Locate: p.locate(&to.target), Run: func(ctx context.Context, from settings.Sources) (err error) {
 		args, problems := table.Read(from)
 		if err := cmp.Or(cmp.Or(problems...), checkArgs("restore", "ROOM", args), rejectEmptyFlags(when), rejectEmptyFlags([]*settings.Setting{user}), back.check(), to.check()); err != nil {
 			return err
