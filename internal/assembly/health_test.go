@@ -33,9 +33,9 @@ func TestReadyz(t *testing.T) {
 		{"ready", Serving, nil, 200, []string{"ok"}},
 		{"shutting down", ShuttingDown, many, 503, []string{"shutting down"}},
 		{"one room", Serving, []room.UnsavedRoom{{Room: "a\nb", Err: errors.New("no space\nleft"), Failures: 3, Since: since}}, 503,
-			[]string{"1 room is not saved:", `"a\nb": no space, since 2026-01-02T03:04:05Z, failed 3 times`}},
+			[]string{"1 room is not saved:", `"a\nb": no space; left, since 2026-01-02T03:04:05Z, failed 3 times`}},
 		{"long error", Serving, []room.UnsavedRoom{{Room: "a", Err: errors.New(strings.Repeat("é", 1000)), Failures: 1, Since: since}}, 503,
-			[]string{"1 room is not saved:", `"a": ` + strings.Repeat("é", 150) + `…, since 2026-01-02T03:04:05Z, failed 1 times`}},
+			[]string{"1 room is not saved:", `"a": ` + strings.Repeat("é", 60) + "…" + strings.Repeat("é", 90) + `, since 2026-01-02T03:04:05Z, failed 1 times`}},
 		{"many rooms", Serving, many, 503, append(append([]string{"12 rooms are not saved:"}, func() (lines []string) {
 			for i := range 10 {
 				lines = append(lines, fmt.Sprintf(`"r%d": disk full, since 2026-01-02T03:04:05Z, failed %d times`, i, i))

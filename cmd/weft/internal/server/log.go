@@ -52,7 +52,7 @@ func shorten(_ []string, a slog.Attr) slog.Attr {
 		a.Value = slog.StringValue(shorttext.Truncate(v.String(), maxLogged))
 	case slog.KindAny:
 		if err, ok := v.Any().(error); ok {
-			a.Value = slog.StringValue(shorttext.Truncate(err.Error(), maxLogged))
+			a.Value = slog.StringValue(shorttext.Elide(err.Error(), maxLogged))
 		}
 	}
 	return a
