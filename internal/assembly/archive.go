@@ -1,6 +1,7 @@
 package assembly
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,7 +95,52 @@ func (n *Node) watchArchive(host room.Host) {
 		func() float64 { return float64(max(status().WentBack.Unix(), 0)) })
 	counter("weft_history_checks_total", "New snapshots in the archive that were compared with the one before plus the changes between them.", func() int64 { return status().Checks })
 	counter("weft_history_mismatches_total", "Snapshots that differed from the one before plus the changes between them.", func() int64 { return status().Mismatches })
-	n.Health.addCheck("archive", func() []string { return ArchiveLines(status(), n.Cluster.ArchiveInterval) })
+	n.Health.add(check{
+		name: "archive",
+		notes: func() []string {
+			now, faults := status(), n.archiveFaults()
+			now.Err = cmp.Or(faults.Unreadable, now.Err, faults.Load, faults.Full)
+			return ArchiveLines(now, n.Cluster.ArchiveInterval)
+		},
+		findings: func() []driver.Finding { return n.archiveFindings(status()) },
+	})
+}
+
+// archiveFaults returns the faults of the archive's store. A folder also counts as full while it refuses files.
+func (n *Node) archiveFaults() (faults driver.ArchiveFaults) {
+	if n.archive == nil { // a cluster has an application's storage
+		return faults
+	}
+	faults = n.archive.Faults()
+	if faults.Full == nil && faults.Unreadable == nil && !n.archive.HasSpace(0) {
+		faults.Full = errLittleSpace
+	}
+	return faults
+}
+
+// archiveFindings says what users notice of the archive's state.
+func (n *Node) archiveFindings(s room.ArchiveStatus) (list []driver.Finding) {
+	faults := n.archiveFaults()
+	switch {
+	case faults.Unreadable != nil:
+		list = append(list, driver.Finding{
+			Effect: driver.OnlyOpenRooms, Cause: "the archive cannot be read: " + shorttext.OneLine(faults.Unreadable),
+			Advice: []string{"check that it is running, its credentials and the network; weft doctor tests them"},
+		})
+	case faults.Load != nil:
+		list = append(list, driver.Finding{
+			Effect: driver.RoomsClosed, Cause: "a room cannot be loaded from the archive: " + shorttext.OneLine(faults.Load),
+			Advice: []string{"the node's log names the room"},
+		})
+	}
+	// That the archive is behind is a lesser effect of an outage, and no effect of a failed load.
+	if faults.Unreadable != nil || faults.Load != nil && s.Pending == 0 {
+		s = room.ArchiveStatus{WentBack: s.WentBack}
+	}
+	if faults.Full != nil {
+		list = append(list, n.fullFinding("the archive", faults.Full))
+	}
+	return append(list, explainAll(ArchiveLines(s, n.Cluster.ArchiveInterval))...)
 }
 
 // ArchiveLines returns one line if the archive recently went back in time, and one if it fails or is

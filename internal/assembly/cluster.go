@@ -38,9 +38,10 @@ func (n *Node) joinCluster(ctx context.Context) (_ *sharedRooms, err error) {
 	config.OnWait = onWait
 	config.Storage = n.Storage
 	if n.archived() {
-		if config.Storage, err = n.OpenArchive(ctx); err != nil {
+		if n.archive, err = n.OpenArchive(ctx); err != nil {
 			return nil, err
 		}
+		config.Storage = n.archive
 	}
 	if n.Webhooks != nil {
 		if config.Webhooks, err = n.newSender(); err != nil {

@@ -2,6 +2,7 @@ package assembly
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/rollback"
+	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/roomhttp"
 )
@@ -61,7 +63,23 @@ func (n *Node) localFindings() []driver.Finding {
 	if !ok || n.archived() || isAppStorage(n.Storage) { // those storages have a check
 		return nil
 	}
-	return unsavedFindings(unsavedLines(rooms.Stats().Unsaved))
+	list := unsavedFindings(unsavedLines(rooms.Stats().Unsaved))
+	if folder, ok := rooms.Driver().Storage.(driver.Spacious); ok && !folder.HasSpace(0) {
+		list = append(list, n.fullFinding("the data folder", errLittleSpace))
+	}
+	return list
+}
+
+// errLittleSpace is why a folder refuses files before its disk is full; see [driver.Spacious].
+var errLittleSpace = errors.New("less than 5 % of its disk is free, and the rest is reserved for edits")
+
+// fullFinding describes a storage without space. Edits that are not saved for that reason have findings of their own.
+func (n *Node) fullFinding(storage string, why error) driver.Finding {
+	effect := driver.WorkAtRisk
+	if n.Files != nil {
+		effect = driver.NoUploads
+	}
+	return driver.Finding{Effect: effect, Cause: storage + " is out of space: " + shorttext.OneLine(why), Advice: []string{"enlarge its disk or raise its quota"}}
 }
 
 func unsavedFindings(lines []string) []driver.Finding {
@@ -103,9 +121,11 @@ func (h *Health) findings() (list []driver.Finding) {
 	checks := slices.Clone(h.checks)
 	h.mu.Unlock()
 	for _, c := range checks {
-		switch c.name {
-		case clusterCheck, incidentsCheck: // see [Node.findings]
-		case roomsCheck:
+		switch {
+		case c.findings != nil:
+			list = append(list, c.findings()...)
+		case c.name == clusterCheck, c.name == incidentsCheck: // see [Node.findings]
+		case c.name == roomsCheck:
 			list = append(list, unsavedFindings(c.notes())...)
 		default:
 			list = append(list, explainAll(c.notes())...)

@@ -43,6 +43,8 @@ type Health struct {
 type check struct {
 	name  string
 	notes func() []string
+	// findings, if set, takes the place of the findings that are read from the notes.
+	findings func() []driver.Finding
 }
 
 // roomsCheck is the name of a check that takes the place of the line "rooms: ok".
@@ -61,10 +63,12 @@ func (h *Health) Wait(why error) { h.awaited.Store(new(shorttext.OneLine(why))) 
 func (h *Health) setReadinessCheck(readiness func() []string) { h.readiness.Store(&readiness) }
 
 // addCheck adds a function that lists problems that need attention but do not affect readiness, one per line.
-func (h *Health) addCheck(name string, notes func() []string) {
+func (h *Health) addCheck(name string, notes func() []string) { h.add(check{name: name, notes: notes}) }
+
+func (h *Health) add(c check) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.checks = append(h.checks, check{name, notes})
+	h.checks = append(h.checks, c)
 }
 
 // AddCheck is [Health.addCheck] for a part outside this package.

@@ -39,6 +39,7 @@ import (
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/roomhttp"
 	"github.com/weftsync/weft/room/webhook"
+	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -49,7 +50,8 @@ type Node struct {
 
 	auth    authz.Authorizer
 	rooms   roomHost
-	fence   *fence // nil unless this is a single node with an archive
+	archive *archive.Archive // nil without one
+	fence   *fence           // nil unless this is a single node with an archive
 	sockets *wsconn.Server
 	stop    func() // ends what Start has begun
 

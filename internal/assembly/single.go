@@ -28,6 +28,7 @@ func (n *Node) openSingle(ctx context.Context) (openStorage, error) {
 	if err != nil {
 		return openStorage{}, err
 	}
+	n.archive = a
 	f := &fence{archive: a, timeout: n.ShutdownTimeout, needed: make(chan struct{})}
 	f.ctx, f.raise = context.WithCancelCause(context.Background())
 	onHandoverRequest := func(successor string) { f.raise(fmt.Errorf("%w to the node %q", errHandedOver, successor)) }

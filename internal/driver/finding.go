@@ -14,6 +14,8 @@ var (
 	NotSaved      = Effect{"Edits are not being saved", true}
 	SomeNotSaved  = Effect{"Edits in some rooms are not being saved", true}
 	RoomsClosed   = Effect{"Some rooms cannot be opened", true}
+	OnlyOpenRooms = Effect{"Only the rooms in use work: other rooms cannot be opened or created", true}
+	NoUploads     = Effect{"Images and other files cannot be uploaded", true}
 	PeopleRefused = Effect{"Some people cannot connect", true}
 	WorkLost      = Effect{"Saved work may be missing, and deleted rooms may be back", true}
 

@@ -37,8 +37,10 @@ var refusals = []struct {
 	{filestore.ErrDamaged, Refusal{"file_damaged", http.StatusInternalServerError, 0, "the file is damaged"}},
 	{driver.ErrClosed, Refusal{"draining", http.StatusServiceUnavailable, 1, "the server is restarting"}},
 	{driver.ErrNoMemory, Refusal{"overloaded", http.StatusServiceUnavailable, 2, "the server has no memory left for files"}},
-	{request.ErrNoSpace, Refusal{"storage_down", http.StatusServiceUnavailable, 30, "the server has no space left for files"}},
+	{request.ErrNoSpace, noSpace},
 }
+
+var noSpace = Refusal{"storage_down", http.StatusInsufficientStorage, 30, "the server has no space left for files"}
 
 // RefusalFor returns the refusal for an error of package files.
 func RefusalFor(err error) Refusal {
@@ -49,6 +51,9 @@ func RefusalFor(err error) Refusal {
 			}
 			return row.Refusal
 		}
+	}
+	if driver.IsStorageFull(err) {
+		return noSpace
 	}
 	return Refusal{"storage_down", http.StatusServiceUnavailable, 2, "the room's files cannot be reached now"}
 }

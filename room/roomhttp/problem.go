@@ -167,6 +167,8 @@ func (x *exchange) serverProblem(err error) *Problem {
 	case errors.Is(err, room.ErrNotSaved):
 		return problem(http.StatusInternalServerError, "the change was applied but could not be saved, so a crash would lose it (see the node's log); "+
 			"the node keeps trying. To learn when it is saved, send this again; a document change needs the same Idempotency-Key")
+	case driver.IsStorageFull(err):
+		return problem(http.StatusInsufficientStorage, "%s (see the node's log); add space to it, and send this again", driver.ErrStorageFull)
 	case x.r.Method == http.MethodGet || x.r.Method == http.MethodHead:
 		return problem(http.StatusServiceUnavailable, "%stry again", away)
 	case x.op.id == "putFile" || x.op.id == "pruneFiles":

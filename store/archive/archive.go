@@ -110,6 +110,9 @@ func (a *Archive) HasSpace(bytes int64) bool {
 	return !knows || backend.HasSpace(bytes)
 }
 
+// Faults tells a node's health checks what is wrong with the store; other programs have no use for it. It does no I/O.
+func (a *Archive) Faults() driver.ArchiveFaults { return a.store.Faults() }
+
 // ID returns the archive's random id. A copy has the id of its original.
 func (a *Archive) ID() string { return a.store.ID }
 
@@ -134,7 +137,8 @@ type Backend interface {
 	// and [ErrTooLarge] if the object has more than maxBytes bytes.
 	Get(ctx context.Context, key string, maxBytes int64) (body []byte, tag Tag, err error)
 	// Put stores an object durably if the key now has the tag was, or does not exist if was is empty.
-	// Otherwise the error wraps [ErrConflict]. After any other error, the object may have been stored.
+	// Otherwise the error wraps [ErrConflict]. After any other error, the object may have been stored. If the store
+	// lacks the space, the error should wrap [ErrFull].
 	Put(ctx context.Context, key string, body []byte, was Tag) (Tag, error)
 	// List returns the keys that start with prefix and sort after the key after, in bytewise order. It returns
 	// fewer than limit only if there are no more.
@@ -148,7 +152,8 @@ type Tag = format.Tag
 
 // Errors of a [Backend].
 var (
-	ErrNotFound = objects.ErrNotFound // the object does not exist
-	ErrConflict = objects.ErrConflict // the object was changed by someone else
-	ErrTooLarge = format.ErrTooLarge  // the object is too large
+	ErrNotFound = objects.ErrNotFound   // the object does not exist
+	ErrConflict = objects.ErrConflict   // the object was changed by someone else
+	ErrTooLarge = format.ErrTooLarge    // the object is too large
+	ErrFull     = driver.ErrStorageFull // the store's disk or quota has no space for the object
 )

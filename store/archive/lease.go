@@ -98,7 +98,17 @@ func (h *leaseholder) Close(ctx context.Context, release bool) error {
 // takes its next timestamp from the clock, and asks clients to resend the changes that it lacks.
 func (h *leaseholder) Fetch(ctx context.Context, id string, reserve func(bytes int) error) (*Room, error) {
 	began := meta.Clock(time.Now()) // the caller may resume the room again, and needs a later time for that
-	stored, err := h.archive.Fetch(ctx, id, reserve)
+	refused := false
+	stored, err := h.archive.Fetch(ctx, id, func(bytes int) (err error) {
+		if reserve != nil {
+			err = reserve(bytes)
+		}
+		refused = err != nil
+		return err
+	})
+	if !refused && ctx.Err() == nil {
+		h.archive.store.NoteLoad(id, err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -173,6 +173,8 @@ func (b *Backend) explain(err error) error {
 		advice = "the pooler takes no options: remove them from the URL and from PGOPTIONS, and choose a schema with search_path=NAME"
 	case tooManyConnections:
 		return fmt.Errorf("%w: raise the server's max_connections, or lower pool_max_conns in the URL", e)
+	case "53100": // disk_full
+		return fmt.Errorf("%w: %w", archive.ErrFull, e)
 	case dataCorrupted, indexCorrupted:
 		return fmt.Errorf("%w: see docs/reference/storage-details.md#a-damaged-page-in-postgres", e)
 	case "25006": // read_only_sql_transaction

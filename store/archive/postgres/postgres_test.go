@@ -9,6 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/archivetest"
@@ -70,6 +72,24 @@ func TestPostgres(t *testing.T) {
 		_, list := b.List(t.Context(), "", "", 1)
 		for _, err := range []error{open, get, put, list, b.Delete(t.Context(), "a")} {
 			wantError(t, err, "weft archive init", true)
+		}
+	})
+	t.Run("FullDisk", func(t *testing.T) {
+		b := fresh(t, url)
+		must(t, server.Exec(t.Context(), `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';
+			CREATE TRIGGER refuse BEFORE INSERT ON weft_objects EXECUTE FUNCTION refuse()`))
+		if _, err := b.Put(t.Context(), "a", nil, ""); !errors.Is(err, archive.ErrFull) {
+			t.Errorf("got %v", err)
+		}
+	})
+	t.Run("StoppedServer", func(t *testing.T) {
+		address, err := program.FreeAddr()
+		must(t, err)
+		b, err := try(t, Open, "postgres://weft@"+address+"/weft")
+		must(t, err)
+		_, _, err = b.Get(t.Context(), "a", 1)
+		if line := shorttext.OneLine(err); !strings.Contains(line, "refused") {
+			t.Errorf("the short error lacks the reason: %s", line)
 		}
 	})
 	t.Run("ConcurrentCreation", func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
@@ -36,6 +37,14 @@ func refused(err error) bool {
 	return status(err) == http.StatusPreconditionFailed || code(err) == concurrentWrite || code(err) == "NoSuchKey"
 }
 
+// isFull reports whether the store lacks space. S3 has no code for that, so each other store has its own.
+func isFull(err error) bool {
+	e, ok := errors.AsType[smithy.APIError](err)
+	return status(err) == http.StatusInsufficientStorage ||
+		ok && (strings.HasSuffix(e.ErrorCode(), "QuotaExceeded") || // Ceph, MinIO and others
+			strings.Contains(e.ErrorMessage(), "storage cap exceeded")) // Backblaze B2
+}
+
 // conflict is [archive.ErrConflict] with the reply that caused it.
 type conflict struct{ reply error }
 
@@ -54,6 +63,8 @@ func (b *Backend) explain(err error) error {
 		return fmt.Errorf("%w: the store refuses the credentials (%s): check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", archive.ErrUnfit, code)
 	case code == "RequestTimeTooSkewed":
 		return fmt.Errorf("correct this machine's clock: %w", err)
+	case isFull(err):
+		return fmt.Errorf("%w: %w", archive.ErrFull, err)
 	case status == http.StatusForbidden:
 		return fmt.Errorf("access to the bucket %s is denied: the credentials need s3:GetObject, s3:PutObject and s3:DeleteObject "+
 			"under the prefix, and s3:ListBucket, without which a missing object is denied too: %w", *b.bucket, err)

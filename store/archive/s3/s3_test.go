@@ -155,6 +155,9 @@ func TestPutOutcomes(t *testing.T) {
 		"refused by own write":   {script: []reply{unclear, failed, {"GET", 200, "mine"}}},
 		"unclear, then replaced": {script: []reply{unclear, failed, {"GET", 200, "else"}}, wantError: "no clear reply"},
 		"no conditions":          {script: []reply{{"PUT", 501, "NotImplemented"}}, wantError: "no conditional writes"},
+		"full disk":              {script: []reply{{"PUT", 507, "XMinioStorageFull"}}, want: archive.ErrFull},
+		"quota of Ceph":          {script: []reply{{"PUT", 403, "QuotaExceeded"}}, want: archive.ErrFull},
+		"quota of MinIO":         {script: []reply{{"PUT", 400, "XMinioAdminBucketQuotaExceeded"}}, want: archive.ErrFull},
 		"missing key":            {was: "e", script: []reply{{`PUT "e"`, 404, "NoSuchKey"}}, want: archive.ErrConflict},
 		"stale tag keeps quotes": {was: "d", script: []reply{{`PUT "d"`, 412, ""}, {"HEAD", 200, ""}}, want: archive.ErrConflict},
 	} {

@@ -131,6 +131,8 @@ func (b *Backend) errorFor(reply bucket.Reply) error {
 	case code(reply) == "ContainerNotFound":
 		return fmt.Errorf("%w: the container %s does not exist: check its name and the account, or create it and run `weft archive init`",
 			archive.ErrUnfit, b.location.Bucket)
+	case reply.Status == http.StatusInsufficientStorage:
+		return fmt.Errorf("%w: %w", archive.ErrFull, err)
 	case reply.Status == http.StatusUnauthorized || reply.Status == http.StatusForbidden:
 		return fmt.Errorf("access to the container %s is denied: check the AZURE_ variables and this machine's clock; "+
 			"an identity needs the role Storage Blob Data Contributor: %w", b.location.Bucket, err)

@@ -170,6 +170,8 @@ func (b *Backend) errorFor(reply bucket.Reply) error {
 	switch reply.Status {
 	case http.StatusNotFound:
 		return fmt.Errorf("%w: the bucket %s does not exist: check its name, or create it and run `weft archive init`", archive.ErrUnfit, b.location.Bucket)
+	case http.StatusInsufficientStorage:
+		return fmt.Errorf("%w: %w", archive.ErrFull, err)
 	case http.StatusUnauthorized:
 		return fmt.Errorf("the store refuses the credentials: check GOOGLE_APPLICATION_CREDENTIALS or the workload identity: %w", err)
 	case http.StatusForbidden:

@@ -137,7 +137,8 @@ func (l *Lease) announce(ctx context.Context) error {
 	return l.config.Claim.Cluster.Announce(ctx, rec.Token())
 }
 
-// poll detects a takeover or a rollback while the node is idle. It drops errors, as loads and writes report them.
+// poll detects a takeover, a rollback or an outage while the node is idle. It drops errors, as [objects.Store.Faults],
+// loads and writes report them.
 func (l *Lease) poll(ctx context.Context) {
 	var checked time.Time
 	var rewritten int64 // the count of rollbacks at the last rewrite of the metadata
@@ -156,6 +157,7 @@ func (l *Lease) poll(ctx context.Context) {
 			rewritten = n
 		}
 		_ = l.announce(ctx)
+		l.config.Store.RecheckSpace(ctx)
 	})
 }
 
@@ -201,6 +203,9 @@ func (l *Lease) confirm(ctx context.Context, missed writeMark) error {
 			return lost
 		}
 		rec, tag, err := l.config.Store.ReadLeaseRecord(ctx)
+		if ctx.Err() == nil || time.Since(began) >= pollInterval { // a caller that gives up early says nothing about the store
+			l.config.Store.NoteRead(began, err)
+		}
 		if err != nil {
 			return err
 		}

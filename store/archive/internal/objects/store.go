@@ -62,6 +62,8 @@ type Store struct {
 	Location string // names the archive in errors
 	Log      *slog.Logger
 	ID       string // the id that the lease record must have; empty accepts any id
+
+	faults faults
 }
 
 // Retry calls do again while it fails with [ErrConflict], up to [MaxAttempts] calls in all.
@@ -95,6 +97,7 @@ func (st *Store) Put(ctx context.Context, key string, body []byte, was format.Ta
 		return "", err
 	}
 	tag, err := st.Backend.Put(ctx, key, body, was)
+	st.noteWrite(len(body), err)
 	return tag, st.Failed("write", key, err)
 }
 
