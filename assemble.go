@@ -255,7 +255,7 @@ func (c Config) addWebhooks(a *assembly.Config, sender webhook.Config) error {
 		}
 	}
 	if a.Cluster.Redis == nil && a.DataDir == "" {
-		a.Logger.Warn("webhook events wait in a temporary folder, and are lost if they are not delivered before the process ends: set weft.Config.DataDir")
+		a.Logger.Warn(a.TemporaryQueueWarning() + ": set weft.Config.DataDir")
 	}
 	a.Webhooks = &assembly.Webhooks{Endpoints: c.Webhooks, AllowPrivate: sender.AllowPrivate, Timeout: sender.Timeout}
 	return nil

@@ -94,7 +94,7 @@ func (f *fence) enforce(rooms *room.Manager, hooks *localWebhooks, log *slog.Log
 		if err != nil {
 			f.single.NotAllSaved()
 		}
-		if err = errors.Join(err, hooks.handOver(), f.Close()); err != nil {
+		if err = errors.Join(err, hooks.handOver(errors.Is(why, errHandedOver)), f.Close()); err != nil {
 			log.Error("not everything was saved before the other node took over; pages will send it what it lacks", "error", err)
 		}
 		if f.archive.AwaitVacancy(ctx) == nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/osfile"
 	"github.com/weftsync/weft/room/webhook"
 	"github.com/weftsync/weft/store"
@@ -34,6 +35,7 @@ type localWebhooks struct {
 	folder    *store.File // holds the data folder for the queue if the rooms are in an archive
 	stop      func()      // ends delivery
 	wanted    string      // the path of wantedFile
+	deposit   func()      // leaves the undelivered events in the archive, if there is one
 
 	mu     sync.Mutex
 	closed bool
@@ -42,10 +44,9 @@ type localWebhooks struct {
 // WebhookFolder is inside the data folder, where no room file starts with a dot.
 const WebhookFolder = ".weft.webhooks"
 
-// openWebhooks starts delivery. The queue is in the data folder, which this process must hold exclusively. Without a
-// data folder, undelivered events are lost on exit. They are also lost with an archive if the data folder cannot be
-// written.
-func (n *Node) openWebhooks() (*localWebhooks, error) {
+// openWebhooks starts delivery. The queue is in the data folder, which this process must hold exclusively, or else in a
+// temporary folder. An archive carries the undelivered events from a node that stops to the next.
+func (n *Node) openWebhooks(ctx context.Context) (*localWebhooks, error) {
 	sender, err := n.newSender()
 	if err != nil {
 		return nil, err
@@ -53,6 +54,13 @@ func (n *Node) openWebhooks() (*localWebhooks, error) {
 	w, err := n.openQueue(n.Logger, sender.Dropped)
 	if err != nil {
 		return nil, err
+	}
+	if n.archived() {
+		spool := n.archive.Spool()
+		if err := n.WithinStart(ctx, func(ctx context.Context) error { return w.queue.Collect(ctx, spool) }); err != nil {
+			return nil, errors.Join(err, w.closeNow())
+		}
+		w.deposit = func() { n.deposit(w.queue, spool) }
 	}
 	w.webhooks = webhooks{
 		sender: sender,
@@ -66,13 +74,47 @@ func (n *Node) openWebhooks() (*localWebhooks, error) {
 	return w, nil
 }
 
+// depositTimeout bounds the copying of undelivered events to the archive, for which a stop and a successor wait.
+const depositTimeout = 10 * time.Second
+
+// deposit copies the undelivered events to the archive. It comes before the lease is released, so the next node finds them.
+func (n *Node) deposit(queue *webhook.File, spool webhook.Spool) {
+	ctx, cancel := context.WithTimeout(context.Background(), min(depositTimeout, n.ShutdownTimeout))
+	defer cancel()
+	if err := queue.Deposit(ctx, retryingSpool{spool}); err != nil {
+		n.Logger.Error("not all undelivered webhooks were stored in the archive; the others are lost, unless the next node has this data folder", "error", err)
+	}
+}
+
+// retryingSpool gets a part through a brief failure of the archive. It gives up soon, so that an outage delays no stop.
+type retryingSpool struct{ webhook.Spool }
+
+func (s retryingSpool) Put(ctx context.Context, name string, number int, part []byte) error {
+	const attempts = 4
+	wait := flow.Backoff{First: 100 * time.Millisecond, Max: time.Second}
+	for attempt := 1; ; attempt++ {
+		err := s.Spool.Put(ctx, name, number, part)
+		if err == nil || attempt == attempts || !wait.Wait(ctx) {
+			return err
+		}
+	}
+}
+
+// TemporaryQueueWarning says when a single node without a data folder loses webhooks.
+func (c *Config) TemporaryQueueWarning() string {
+	if c.archived() {
+		return "webhook events wait in a temporary folder, and the undelivered ones are lost in a crash"
+	}
+	return "webhook events wait in a temporary folder, and are lost if they are not delivered before the process ends"
+}
+
 // openQueue opens the queue, without delivering its events.
 func (n *Node) openQueue(log *slog.Logger, dropped func(int64)) (_ *localWebhooks, err error) {
 	dir := n.DataDir
-	w := &localWebhooks{stop: func() {}, wanted: filepath.Join(dir, wantedFile)}
+	w := &localWebhooks{stop: func() {}, deposit: func() {}, wanted: filepath.Join(dir, wantedFile)}
 	if n.archived() && dir != "" {
 		if w.folder, err = store.NewFile(dir); err != nil {
-			log.Warn("webhook events wait in a temporary folder, and are lost if they are not delivered before weft exits", "error", err)
+			log.Warn(n.TemporaryQueueWarning(), "error", err)
 		}
 	}
 	if unusable := err; dir == "" || unusable != nil {
@@ -117,12 +159,17 @@ func (n *Node) WantWebhookFolder() (done func()) {
 	return func() { _ = os.Remove(path) }
 }
 
-// handOver leaves the queue to a successor that wants it. Otherwise this node goes on delivering. w may be nil.
-func (w *localWebhooks) handOver() error {
-	if w != nil && w.folder != nil {
-		if _, err := os.Stat(w.wanted); err == nil {
-			return w.closeNow()
-		}
+// handOver leaves the undelivered events to the successor, which sends them before its own. A successor that has neither
+// asked for the archive nor wants the folder has already started, so this node goes on delivering. w may be nil.
+func (w *localWebhooks) handOver(asked bool) error {
+	if w == nil {
+		return nil
+	}
+	if _, err := os.Stat(w.wanted); err == nil && w.folder != nil {
+		return w.closeNow()
+	}
+	if asked {
+		return w.closeWithin(handoverDeliveryTimeout)
 	}
 	return nil
 }
@@ -175,12 +222,17 @@ func refusalsOf(r wsconn.Refusals) webhook.Refusals {
 	return webhook.Refusals{Count: r.Count, Reason: r.Reason, Client: r.Client, Subject: r.Subject}
 }
 
-// finalDeliveryTimeout is how long shutdown waits to deliver its final events. The rest stay in the queue.
-const finalDeliveryTimeout = 2 * time.Second
+// How long a shutdown and a handover wait to deliver their final events. During a handover, pages wait too.
+const (
+	finalDeliveryTimeout    = 2 * time.Second
+	handoverDeliveryTimeout = 500 * time.Millisecond
+)
 
 // close stops delivery. Call it after closing the rooms.
-func (w *localWebhooks) close() error {
-	for late := time.Now().Add(finalDeliveryTimeout); len(w.queues()) > 0 && !w.queue.Empty() && time.Now().Before(late); {
+func (w *localWebhooks) close() error { return w.closeWithin(finalDeliveryTimeout) }
+
+func (w *localWebhooks) closeWithin(timeout time.Duration) error {
+	for late := time.Now().Add(timeout); len(w.queues()) > 0 && !w.queue.Empty() && time.Now().Before(late); {
 		time.Sleep(10 * time.Millisecond)
 	}
 	return w.closeNow()
@@ -191,6 +243,7 @@ func (w *localWebhooks) closeNow() (err error) {
 	w.whileOpen(func() {
 		w.closed = true
 		w.stop()
+		w.deposit()
 		err = errors.Join(w.queue.Close(), w.release())
 	})
 	return err

@@ -292,6 +292,9 @@ func (l *lane) retry(ctx context.Context) time.Duration {
 		l.sender.logQueueError(ctx, err)
 		return 5 * time.Second
 	}
+	if l.scannedAt.IsZero() && all > 0 { // the queue's previous sender has seen the endpoint fail
+		l.outage = max(l.outage, outageThreshold)
+	}
 	l.recovered, l.waiting, l.full = false, all, all >= maxParked
 	if whole || all == 0 {
 		l.scannedAt, l.oldest = now, time.Time{}

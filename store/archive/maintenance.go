@@ -9,10 +9,10 @@ import (
 	"github.com/weftsync/weft/store/archive/internal/repair"
 )
 
-// Tend does the periodic maintenance: it sweeps erased rooms a second time, and thins the history of idle rooms. One
-// node calls it every few minutes. It makes two requests if nothing is due.
+// Tend does the periodic maintenance: it sweeps erased rooms a second time, deletes webhooks that no node has taken, and
+// thins the history of idle rooms. One node calls it every few minutes. It makes three requests if nothing is due.
 func (a *Archive) Tend(ctx context.Context, now time.Time) error {
-	return errors.Join(a.store.SweepErased(ctx, now), a.continueRound(ctx, now))
+	return errors.Join(a.store.SweepErased(ctx, now), a.Spool().expire(ctx, now), a.continueRound(ctx, now))
 }
 
 // Sweep deletes the objects of a room that its head does not reference, and the damaged objects that a repair kept from

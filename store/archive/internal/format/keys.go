@@ -16,9 +16,10 @@ const (
 	MetadataKey    = "memos"    // the entries that belong to no room, such as revocations
 	RoundKey       = "thinning" // the progress of the periodic thinning of all rooms
 	HeadsPrefix    = "heads/"
-	ErasedPrefix   = "erased/"  // the notes that schedule a second sweep after an erasure
-	DamagedPrefix  = "damaged/" // the objects that a repair has quarantined
-	SelfTestPrefix = "probe/"   // the scratch objects that test conditional writes
+	ErasedPrefix   = "erased/"   // the notes that schedule a second sweep after an erasure
+	DamagedPrefix  = "damaged/"  // the objects that a repair has quarantined
+	WebhooksPrefix = "webhooks/" // the undelivered webhooks of a single node that has stopped
+	SelfTestPrefix = "probe/"    // the scratch objects that test conditional writes
 
 	// FirstWriteName names an object under [DataPrefix] that exists from before a room's first upload until its first
 	// head is stored. The object distinguishes a failed first write from a room that has lost its head.
