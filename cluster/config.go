@@ -24,6 +24,8 @@ import (
 	"github.com/weftsync/weft/room/webhook"
 )
 
+const defaultPrefix = "weft:"
+
 // MinRedisConnections is the least that [Config.MaxRedisConnections] can be.
 const MinRedisConnections = redisx.MinConns
 
@@ -220,7 +222,7 @@ func (c Config) withDefaults() (Config, error) {
 	if err := c.Validate(); err != nil {
 		return c, err
 	}
-	c.Prefix = cmp.Or(c.Prefix, "weft:")
+	c.Prefix = cmp.Or(c.Prefix, defaultPrefix)
 	c.applyTimeoutSeconds = cmp.Or(c.applyTimeoutSeconds, 30)
 	c.GossipListen = cmp.Or(c.GossipListen, ":7946")
 	c.LeaseTTL = cmp.Or(c.LeaseTTL, 2*time.Second)

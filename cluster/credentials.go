@@ -1,17 +1,24 @@
 package cluster
 
 import (
+	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 )
 
 // Credentials holds a Redis user and password that may change while a node runs. It is safe for
 // concurrent use.
-type Credentials struct{ now atomic.Pointer[login] }
+type Credentials struct {
+	options *redis.UniversalOptions
+	now     atomic.Pointer[login]
+}
 
 type login struct{ user, password string }
 
@@ -19,14 +26,26 @@ type login struct{ user, password string }
 // A change applies to new connections; existing ones stay open, which Redis allows. The Sentinel
 // login is separate and cannot change.
 func NewCredentials(o *redis.UniversalOptions) *Credentials {
-	c := &Credentials{}
+	c := &Credentials{options: o}
 	c.Set(o.Username, o.Password)
 	o.CredentialsProvider = c.get
 	return c
 }
 
-// Set changes the user, which may be empty, and the password.
+// Set changes the user, which may be empty, and the password, without trying them.
 func (c *Credentials) Set(user, password string) { c.now.Store(&login{user, password}) }
+
+// Rotate is [Credentials.Set], once a new connection has shown that Redis takes the login, and that the user may run a
+// node's commands. After an error, the previous login stays in use. prefix is [Config.Prefix].
+func (c *Credentials) Rotate(ctx context.Context, prefix, user, password string) error {
+	trial := *c.options
+	trial.Username, trial.Password, trial.CredentialsProvider = user, password, nil
+	if err := redishealth.CheckLogin(ctx, &trial, cmp.Or(prefix, defaultPrefix)); err != nil {
+		return err
+	}
+	c.Set(user, password)
+	return nil
+}
 
 func (c *Credentials) get() (user, password string) {
 	l := c.now.Load()

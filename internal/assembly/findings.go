@@ -157,6 +157,8 @@ func explain(line string) driver.Finding {
 		return driver.FindingOf(driver.Interrupted, "the node "+text)
 	case topic == "nodes":
 		return driver.FindingOf(driver.Interrupted, text)
+	case topic == SecretsCheck:
+		return with(driver.Unnoticed, "the previous secret stays in use, because "+text, "keep the previous secret valid, and restart no node, until the file or the server is corrected")
 	case topic == "authorizer":
 		return with(driver.PeopleRefused, "the authorizer is "+text, "check the authorizer's server and the network")
 	case topic == "wal" && strings.HasPrefix(text, "slow"):

@@ -50,6 +50,9 @@ type check struct {
 // roomsCheck is the name of a check that takes the place of the line "rooms: ok".
 const roomsCheck = "rooms"
 
+// SecretsCheck is the name of the check that lists the files of secrets whose new content cannot be used.
+const SecretsCheck = "secrets"
+
 // The names of the checks that list a cluster's troubles, and its nodes' deaths.
 const clusterCheck, incidentsCheck = "cluster", "nodes"
 

@@ -128,6 +128,7 @@ func newBackend(ctx context.Context, l Location) (*Backend, error) {
 		delete(conn.RuntimeParams, name)
 	}
 	b := &Backend{settings: &map[string]string{}, logging: new(atomic.Bool), ordinary: flow.NewSemaphore(max(1, int(config.MaxConns)-1))}
+	b.login, b.place = useLogin(config), l.place
 	b.slots = flow.NewSemaphore(int(config.MaxConns))
 	b.housed = wal.NewHoused(b.walInfo)
 	for _, name := range []string{"search_path", "statement_timeout"} { // a pooler refuses these when a client connects

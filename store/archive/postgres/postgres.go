@@ -24,6 +24,8 @@ type Backend struct {
 	pool     *pgxpool.Pool
 	slots    *flow.Semaphore    // one for each connection that the pool may have; see [Backend.acquire]
 	settings *map[string]string // of the server, for each transaction; a pointer keeps Backend comparable
+	login    *atomic.Pointer[login]
+	place    string // the URL without the login
 
 	// Once a write-ahead log is in use, the other statements leave it one connection of the pool.
 	logging  *atomic.Bool

@@ -82,6 +82,25 @@ func TestPostgres(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
+	t.Run("Rotate", func(t *testing.T) {
+		b := fresh(t, url)
+		must(t, server.Exec(t.Context(), "CREATE USER next PASSWORD '"+storeserver.PostgresPassword+"'; GRANT SELECT, INSERT, UPDATE ON weft_objects TO next"))
+		rotate := func(url string) error {
+			l, err := Parse(url)
+			must(t, err)
+			return b.Rotate(t.Context(), l)
+		}
+		next := strings.Replace(url, "weft:", "next:", 1)
+		wantError(t, rotate(next), "DELETE on weft_objects", false)
+		wantError(t, rotate(next+"&pool_max_conns=3"), "requires a restart", false)
+		wantError(t, rotate(strings.Replace(next, "@", "7@", 1)), "check the user, the password", true)
+		before := queryValue(t, b, "SELECT current_user::text")
+		must(t, server.Exec(t.Context(), "GRANT DELETE ON weft_objects TO next"))
+		must(t, rotate(next))
+		if after := queryValue(t, b, "SELECT current_user::text"); before != "weft" || after != "next" {
+			t.Errorf("the user was %s, and is %s", before, after)
+		}
+	})
 	t.Run("StoppedServer", func(t *testing.T) {
 		address, err := program.FreeAddr()
 		must(t, err)

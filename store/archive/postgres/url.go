@@ -12,6 +12,7 @@ import (
 // Location is a connection URL that has been checked.
 type Location struct {
 	url, name string
+	place     string // all of the URL but the user and the password
 }
 
 // String names the database in messages. It has no password.
@@ -52,6 +53,7 @@ func Parse(text string) (Location, error) {
 			"in a password, write @ as %40, / as %2F, ? as %3F and % as %25")
 	}
 	l := Location{url: text, name: "postgres://" + parts[1] + parts[2]}
+	l.place = l.name
 	separator, afterPassword := "?", false
 	for parameter := range strings.FieldsFuncSeq(parts[3], func(c rune) bool { return c == '&' }) {
 		name, _, hasValue := strings.Cut(parameter, "=")
@@ -66,6 +68,9 @@ func Parse(text string) (Location, error) {
 		case slices.Contains(tableParams, name):
 			l.name += separator + parameter
 			separator = "&"
+		}
+		if name != "user" && name != "password" {
+			l.place += "&" + parameter
 		}
 		afterPassword = afterPassword || strings.HasSuffix(name, "password")
 	}

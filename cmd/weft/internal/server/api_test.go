@@ -118,7 +118,7 @@ func TestAPIKeys(t *testing.T) {
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		files.files[0].reload(files.log)
+		files.files[0].reload(t.Context(), files.log)
 		is(one, "GET", "/v1/rooms/other", 401, "unknown API key")
 		is(two, "GET", "/v1/rooms/other", 200, `"other"`)
 	}

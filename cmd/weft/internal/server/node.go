@@ -96,7 +96,9 @@ func (s *server) openRooms(ctx context.Context) error {
 	}
 	if o.RedisURLFile != nil {
 		logins := cluster.NewCredentials(o.Cluster.Redis)
-		s.files.add(o.RedisURLFile, func(content []byte) error { return setLogin(logins, o.Cluster.Redis, content) })
+		s.files.addLogin(o.RedisURLFile, func(ctx context.Context, content []byte) error {
+			return rotateRedisLogin(ctx, logins, &o.Cluster, content)
+		})
 	}
 	if err := s.node.Open(ctx); err != nil {
 		return err
@@ -126,8 +128,9 @@ func (s *server) followEndpoints(sender *webhook.Sender) {
 	s.files.add(o.Webhooks.SecretFile, use(o.Webhooks.WithSecret))
 }
 
-// setLogin updates the user and password from a new URL for the Redis in use.
-func setLogin(logins *cluster.Credentials, inUse *redis.UniversalOptions, content []byte) error {
+// rotateRedisLogin takes the user and password from a new URL for the Redis in use, if they work.
+func rotateRedisLogin(ctx context.Context, logins *cluster.Credentials, c *cluster.Config, content []byte) error {
+	inUse := c.Redis
 	now, err := settings.RedisURL(content)
 	if err != nil {
 		return err
@@ -139,8 +142,15 @@ func setLogin(logins *cluster.Credentials, inUse *redis.UniversalOptions, conten
 		now.SentinelUsername != inUse.SentinelUsername || now.SentinelPassword != inUse.SentinelPassword {
 		return errors.New("changes more than the user and the password of Redis, which requires a restart of this node")
 	}
-	logins.Set(now.Username, now.Password)
-	return nil
+	return loginFailure(logins.Rotate(ctx, c.Prefix, now.Username, now.Password))
+}
+
+// loginFailure completes the sentence "the file …" for an error, which may be nil.
+func loginFailure(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("has a user and password that cannot be used: %w", err)
 }
 
 // storeName returns the name of the storage backend.

@@ -6,17 +6,22 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/internal/assembly"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/shorttext"
 )
 
 // reloadInterval is how often files are polled. Their content is compared, because Kubernetes
 // replaces a file by swapping a symlink to its folder, which neither modification times nor change
 // notifications detect reliably.
 const reloadInterval = 3 * time.Second
+
+// loginTimeout bounds one attempt to log in with a file's new content.
+const loginTimeout = 10 * time.Second
 
 // rotation reloads secrets and rules when their files change.
 type rotation struct {
@@ -26,8 +31,8 @@ type rotation struct {
 
 type watchedFile struct {
 	*settings.File
-	use       func(content []byte) error
-	lastError string // the last error logged
+	use     func(ctx context.Context, content []byte) error
+	refusal atomic.Pointer[error] // why the file's present content is not in use; nil if it is
 
 	// named, if set, reads another file that the content names. A change of that counts too.
 	named     func(content []byte) []byte
@@ -38,6 +43,12 @@ type watchedFile struct {
 // add registers use to be called with the file's content whenever it changes. It ignores a nil
 // file, and content that is in the settings themselves.
 func (r *rotation) add(file *settings.File, use func(content []byte) error) {
+	r.addLogin(file, func(_ context.Context, content []byte) error { return use(content) })
+}
+
+// addLogin is add for content that use tries on a server. Refused content is offered again at every poll, because the
+// server may get the new password later than the file.
+func (r *rotation) addLogin(file *settings.File, use func(ctx context.Context, content []byte) error) {
 	if file != nil && file.Path != "" {
 		r.files = append(r.files, &watchedFile{File: file, use: use})
 	}
@@ -51,15 +62,25 @@ func (r *rotation) start(interval time.Duration) (stop func()) {
 	return assembly.Background(func(ctx context.Context) {
 		for flow.Sleep(ctx, interval, nil) {
 			for _, f := range r.files {
-				f.reload(r.log)
+				f.reload(ctx, r.log)
 			}
 		}
 	})
 }
 
-// reload rereads the file. If it is unusable, look logs that once and the previous content stays in
+// refusals is a health check. It lists the secrets whose files cannot be used. Call it only after the last add.
+func (r *rotation) refusals() (lines []string) {
+	for _, f := range r.files {
+		if err := f.refusal.Load(); err != nil && !f.rules {
+			lines = append(lines, assembly.SecretsCheck+": "+f.Setting.Name+" "+shorttext.OneLine(*err))
+		}
+	}
+	return lines
+}
+
+// reload rereads the file. If it is unusable, reload logs that once and the previous content stays in
 // use.
-func (f *watchedFile) reload(log *slog.Logger) {
+func (f *watchedFile) reload(ctx context.Context, log *slog.Logger) {
 	// A pipe, as from <(command), has already been consumed and could block the next read forever.
 	if info, err := os.Stat(f.Path); err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeDevice|fs.ModeSocket) != 0 {
 		return
@@ -71,13 +92,16 @@ func (f *watchedFile) reload(log *slog.Logger) {
 			named = f.named(content)
 		}
 		if bytes.Equal(content, f.Content) && bytes.Equal(named, f.namedText) {
-			f.lastError = ""
+			f.refusal.Store(nil)
 			return
 		}
-		err = f.use(content)
+		attempt, cancel := context.WithTimeout(ctx, loginTimeout)
+		defer cancel()
+		err = f.use(attempt, content)
 	}
 	if err == nil {
-		f.Content, f.namedText, f.lastError = content, named, ""
+		f.Content, f.namedText = content, named
+		f.refusal.Store(nil)
 		if f.rules {
 			log.Info("the rules have changed: the new ones are now in force", "setting", f.Setting.Name)
 		} else {
@@ -88,10 +112,13 @@ func (f *watchedFile) reload(log *slog.Logger) {
 		}
 		return
 	}
-	if f.lastError == err.Error() {
+	if ctx.Err() != nil {
 		return
 	}
-	if f.lastError = err.Error(); f.rules {
+	if last := f.refusal.Swap(&err); last != nil && (*last).Error() == err.Error() {
+		return
+	}
+	if f.rules {
 		log.Warn("the rules have changed and cannot be used: the previous ones stay in force", "setting", f.Setting.Name, "error", f.Refuse(err))
 	} else {
 		log.Warn("a secrets file has changed and cannot be used: its previous content stays in use", "setting", f.Setting.Name, "error", f.Refuse(err))

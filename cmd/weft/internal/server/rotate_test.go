@@ -10,7 +10,6 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/authz/jwtauth"
-	"github.com/weftsync/weft/cluster"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
@@ -70,7 +69,7 @@ func TestSecretsAreReloaded(t *testing.T) {
 	} {
 		write(step.content)
 		before := len(lines.String())
-		files.files[0].reload(log)
+		files.files[0].reload(t.Context(), log)
 		if got := lines.String()[before:]; !strings.Contains(got, step.logged) || step.logged == "" && got != "" || strings.Contains(got, other) || strings.Contains(got, clitest.Secret) {
 			t.Errorf("%q: logged %q, want %q", step.content, got, step.logged)
 		}
@@ -81,7 +80,7 @@ func TestSecretsAreReloaded(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	files.files[0].reload(log)
+	files.files[0].reload(t.Context(), log)
 	if !strings.Contains(lines.String(), "cannot be read: no such file") || !good(clitest.Secret) {
 		t.Errorf("without the file: %s", lines)
 	}
@@ -114,27 +113,4 @@ func TestRotationRuns(t *testing.T) {
 		t.Error("the file is not read again")
 	}
 	stop()
-}
-
-func TestLoginIsReloaded(t *testing.T) {
-	o := readServer(t, io.Discard, "--dev", "--redis-url-file", clitest.WriteFile(t, " redis://a:one@h1,h2/0?cluster=true\n")).settings
-	logins := cluster.NewCredentials(o.Cluster.Redis)
-	if err := setLogin(logins, o.Cluster.Redis, []byte("redis://b:two@h1,h2/0?cluster=true\n")); err != nil {
-		t.Error(err)
-	}
-	if user, password := o.Cluster.Redis.CredentialsProvider(); user != "b" || password != "two" {
-		t.Errorf("logs in as %q with %q", user, password)
-	}
-	if err := setLogin(logins, o.Cluster.Redis, []byte("redis://c:three@elsewhere")); err == nil || !strings.Contains(err.Error(), "names another Redis") {
-		t.Error(err)
-	}
-	if err := setLogin(logins, o.Cluster.Redis, []byte("rediss://c:three@h1,h2/0?cluster=true")); err == nil || !strings.Contains(err.Error(), "restart of this node") {
-		t.Error(err)
-	}
-	if user, _ := o.Cluster.Redis.CredentialsProvider(); user != "b" {
-		t.Errorf("logs in as %q, which is for another Redis", user)
-	}
-	if err := setLogin(logins, o.Cluster.Redis, []byte("http://h")); err == nil {
-		t.Error("no error")
-	}
 }

@@ -1,6 +1,10 @@
 package server
 
-import "github.com/weftsync/weft/cmd/weft/internal/settings"
+import (
+	"context"
+
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+)
 
 // addRules replaces the rules whenever their file or its schema changes. Rules that are in the settings
 // themselves stay as they are.
@@ -8,7 +12,7 @@ func (r *rotation) addRules(o *settings.Server) {
 	if o.RulesFile == nil || o.RulesFile.Path == "" {
 		return
 	}
-	use := func(content []byte) error {
+	use := func(_ context.Context, content []byte) error {
 		next, err := o.ParseRules(content)
 		if err == nil {
 			o.Rooms.Rules.Replace(next)

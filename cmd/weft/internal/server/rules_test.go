@@ -41,7 +41,7 @@ func TestRulesAreReloadedUnlessTheyAreWrong(t *testing.T) {
 	} {
 		before := len(lines.String())
 		write(step.file, step.text)
-		s.files.files[0].reload(s.log)
+		s.files.files[0].reload(t.Context(), s.log)
 		set, logged := rules.Current(s.settings.Cluster.Rules), lines.String()[before:]
 		if set.OldestBuild != step.build || len(set.Schema) != step.components || !strings.Contains(logged, step.logged) || step.logged == "" && logged != "" {
 			t.Fatalf("after %+v: build %d, %d components, and the log has %q", step, set.OldestBuild, len(set.Schema), logged)

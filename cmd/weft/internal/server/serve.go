@@ -157,6 +157,9 @@ func (s *server) serve(ctx context.Context, dropped func() int64) error {
 	}
 
 	defer memory.start(public.sockets.Connections)()
+	if len(s.files.files) > 0 {
+		node.Health.AddCheck(assembly.SecretsCheck, s.files.refusals)
+	}
 	defer s.files.start(reloadInterval)()
 	node.Start()
 	s.logReady()

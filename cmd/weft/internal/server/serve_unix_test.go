@@ -30,7 +30,7 @@ func TestPipeIsReadOnce(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		files.files[0].reload(files.log)
+		files.files[0].reload(t.Context(), files.log)
 	}()
 	select {
 	case <-ended:

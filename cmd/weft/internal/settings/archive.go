@@ -28,7 +28,7 @@ func (a *Archive) Settings(name, usage string) []*Setting {
 		return text, checkArchiveURL(text)
 	})}
 	file := &Setting{Name: name + "-file", Kind: Text(&a.path, "FILE"),
-		Usage: "file with the " + name + " setting, to keep a password out of flags and variables. Read only at startup"}
+		Usage: "file with the " + name + " setting, to keep a password out of flags and variables. A server reloads it when it changes, and uses a new Postgres user and password once they work"}
 	return []*Setting{direct, file}
 }
 

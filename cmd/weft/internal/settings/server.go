@@ -132,7 +132,7 @@ func (o *Server) Table() Table {
 			{Name: "redis-url", Kind: Redis(&shared.Redis), Secret: true, Field: "cluster.Config.Redis",
 				Usage: "share rooms with other nodes through this Redis, which also stores them: redis://user:password@host:6379/0, rediss:// with TLS (valkey:// and valkeys:// are the same), redis://host1,host2,host3 for a Redis Cluster (one host is enough with ?cluster=true), redis+sentinel://host1,host2/mymaster through Sentinels, unix:///run/redis.sock"},
 			{Name: "redis-url-file", Kind: Text(&o.files.redisURL, "FILE"), Field: "cluster.Config.Redis",
-				Usage: "file with the redis-url. Reloaded when it changes: new connections use the new user and password; nothing else in the URL may change"},
+				Usage: "file with the redis-url. Reloaded when it changes: a new user and password are used once they work; nothing else in the URL may change"},
 			{Name: "redis-ca-file", Kind: Text(&o.files.redisCA, "FILE"), Only: InCluster,
 				Usage: "CA certificates (PEM) for verifying Redis, instead of the system's; for rediss://. Read only at startup"},
 			{Name: "redis-cert-file", Kind: Text(&o.redisCert.CertFile, "FILE"), Only: InCluster, Usage: RedisCertUsage},
