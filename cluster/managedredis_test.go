@@ -166,3 +166,26 @@ func TestRedisClusterWithUnknownEndpoints(t *testing.T) {
 		t.Errorf("the node has %d connections", open)
 	}
 }
+
+// After a failover, a Redis Cluster lists its dead master as one without slots.
+func TestRedisClusterWithADeadMasterWithoutSlots(t *testing.T) {
+	ctx := t.Context()
+	_, bus, _ := net.SplitHostPort(clustertest.FreeAddr(t))
+	addr, db := rentedRedis(t, "--cluster-enabled", "yes", "--cluster-port", bus)
+	check(t, db.Do(ctx, "cluster", "addslotsrange", 0, 16383).Err())
+	_, deadBus, _ := net.SplitHostPort(clustertest.FreeAddr(t))
+	dead := clustertest.StartRealRedis(t, "--cluster-enabled", "yes", "--cluster-port", deadBus)
+	host, port, _ := net.SplitHostPort(dead)
+	check(t, db.Do(ctx, "cluster", "meet", host, port, deadBus).Err())
+	poll.Until(t, "the masters to meet", func() bool {
+		return strings.Count(db.ClusterNodes(ctx).Val(), "master") == 2 && strings.Contains(db.ClusterInfo(ctx).Val(), "cluster_state:ok")
+	})
+	clustertest.Dial(t, dead).ShutdownNoSave(ctx)
+
+	examined, err := Examine(ctx, &redis.UniversalOptions{Addrs: []string{addr}, IsClusterMode: true})
+	if err != nil || len(examined) != 1 {
+		t.Fatalf("%d masters were examined: %v", len(examined), err)
+	}
+	n := startNode(t, addr, func(c *Config) { c.Redis.IsClusterMode = true })
+	drawIn(t, n, "a/N", "r")
+}

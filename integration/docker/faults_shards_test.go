@@ -241,7 +241,7 @@ func faultSentinel(t *testing.T, r *report) {
 }
 
 // failover kills a master. Once a new master is writable, it measures the time until all frames
-// sent so far are acked.
+// sent so far are acked. A further node then starts while the old master is still dead.
 func (c *faultCluster) failover(t *testing.T, r *report, master *redisProcess, over func() bool) {
 	t.Helper()
 	from := c.load.Since()
@@ -257,6 +257,9 @@ func (c *faultCluster) failover(t *testing.T, r *report, master *redisProcess, o
 	r.within(t, "until all was acked that had waited for it", c.load.Since()-back, time.Second)
 	// Unreplicated writes may leave a gap that an edge cannot fill.
 	c.mayClose = append(c.mayClose, faults.Window{From: from, To: time.Hour})
+	late := c.add(t, fmt.Sprint("n", len(c.nodes)+1))
+	c.start(t, late)
+	c.awaitReady(t, late)
 	master.start(t)
 	c.pass(t, shortOrLong(t, 2*time.Second, 10*time.Second))
 }

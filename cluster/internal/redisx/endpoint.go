@@ -1,6 +1,7 @@
 package redisx
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -31,7 +32,8 @@ func hostOf(addr string) string {
 }
 
 // slotsOnHost is a hook for one Redis Cluster node. It reads the slot map in place of the library,
-// which fails on a node without a host.
+// which fails on a node without a host. It also keeps the library from using CLUSTER SHARDS, which lists
+// masters without slots, such as a dead one after a failover. So ForEachMaster visits only masters that have slots.
 type slotsOnHost struct{ host string }
 
 func (slotsOnHost) DialHook(next redis.DialHook) redis.DialHook { return next }
@@ -42,6 +44,11 @@ func (slotsOnHost) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 
 func (s slotsOnHost) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
+		if _, ok := cmd.(*redis.ClusterShardsCmd); ok {
+			// After an error, the library sends CLUSTER SLOTS. If that fails too, it reports this error, which must
+			// therefore be the real one.
+			return cmp.Or(next(ctx, redis.NewSliceCmd(ctx, "cluster", "slots")), errors.ErrUnsupported)
+		}
 		slots, ok := cmd.(*redis.ClusterSlotsCmd)
 		if !ok {
 			return next(ctx, cmd)
