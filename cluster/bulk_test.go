@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -79,7 +80,7 @@ func TestOldestRoomsGoColdWhileRedisIsShort(t *testing.T) {
 		check(t, err)
 	}
 	poll.Until(t, "the rooms to leave memory", func() bool { return n.Stats().Rooms == 0 })
-	setMaxMemory(t, s.redis.Client, 2*(s.usedMemory()-rooms/3*roomBytes)) // short begins at half
+	setMaxMemory(t, s.redis.Client, (s.usedMemory()+rooms/2*roomBytes)*8/7) // half of the rooms' size is free
 	s.awaitCold(name(0), name(1))
 	poll.Until(t, "Redis to have space", func() bool { return !n.current.Load().Headroom.Of(t.Context(), 0).Short() })
 	if !s.inRedis(name(rooms - 1)) {
@@ -134,32 +135,36 @@ func TestBulkJobsOfManyTimesRedisLeaveSpaceForEdits(t *testing.T) {
 	}
 }
 
-func TestDeletionsAndBansDoNotWaitForSpace(t *testing.T) {
+func TestDeletionsAndModerationDoNotWaitForSpace(t *testing.T) {
 	s, ctx := newTestBackends(t), t.Context()
-	n := s.node("a", idlesQuickly)
-	ids := []string{"written", "banned", "subject", "deleted", "erased"}
+	n := s.node("a", idlesQuickly, waitsForever)
+	ids := []string{"written", "banned", "subject", "deleted", "erased", "unbanned", "granted"}
 	for _, id := range ids {
 		_, err := n.Create(ctx, id, bulkRoom(t, 100))
-		check(t, err)
+		check(t, errors.Join(err, n.Ban(ctx, id, "pardoned", time.Hour, "")))
 	}
 	s.awaitCold(ids...)
-	s.makeShort(n)
+	s.makeScarce(n)
 
 	check(t, errors.Join(n.Ban(ctx, "banned", "troll", time.Hour, ""), n.Delete(ctx, "deleted", time.Hour), n.Erase(ctx, "erased", time.Hour, room.Guard{})))
 	check(t, n.Moderate(ctx, "subject", room.Measure{Subject: "troll", Ban: true}, time.Hour))
+	for id, call := range map[string]string{"unbanned": "DELETE /bans/pardoned", "granted": `PUT /subjects/u/grant {"permissions":"readonly","ttl":"1h"}`} {
+		if w := callAPI(ctx, t, n, id, call); w.Code >= http.StatusMultipleChoices {
+			t.Errorf("%s: %d %s", call, w.Code, w.Body)
+		}
+	}
 	_, err := n.Create(ctx, "empty", nil)
 	check(t, err)
 	write := func(ctx context.Context) error {
 		_, err := n.Write(ctx, "written", room.Write{Patches: []byte(`[{"n/Note":{"x":1}}]`)})
 		return err
 	}
-	impatient, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	if err := write(impatient); !errors.Is(err, driver.ErrRedisShort) || s.inRedis("written") {
+	if err := write(ctx); !errors.Is(err, driver.ErrRedisShort) || s.inRedis("written") {
 		t.Errorf("got %v", err)
 	}
 	checkReportsShortage(t, n)
-	check(t, errors.Join(s.redis.Del(ctx, "other data").Err(), write(ctx)))
+	check(t, s.redis.Del(ctx, "other data").Err())
+	poll.Until(t, "the write to be admitted", func() bool { return write(ctx) == nil })
 }
 
 func TestBanCountsForFilesAfterItsRoomHasGoneColdEarly(t *testing.T) {
@@ -203,10 +208,11 @@ func TestNothingGoesColdEarlyAfterWarm(t *testing.T) {
 	check(t, err)
 	_, err = n.Create(ctx, "new", bulkRoom(t, 100))
 	check(t, errors.Join(err, n.Flush(ctx, "new")))
-	setMaxMemory(t, s.redis.Client, s.usedMemory()*3/2)
+	setMaxMemory(t, s.redis.Client, s.usedMemory())
 	poll.Until(t, "Redis to be short, and the rooms to leave memory", func() bool {
 		return n.current.Load().Headroom.Of(ctx, 0).Short() && n.Stats().Rooms == 0
 	})
+	setMaxMemory(t, s.redis.Client, 0)
 	_, _, err = n.Warm(ctx, "") // which waits for all coolings to end
 	if check(t, err); !s.inRedis("r") || !s.inRedis("new") || n.stats.archive.Cooled.Load() != 1 {
 		t.Errorf("rooms have gone cold %d times", n.stats.archive.Cooled.Load())

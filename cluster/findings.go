@@ -50,6 +50,7 @@ func (n *Node) troubles() (list []trouble) {
 	}
 	add(driver.RoomsClosed, i.archiver.Troubles()...)
 	add(i.notSaved(), i.Headroom.Full()...)
+	add(driver.BackendRefused, i.Headroom.FilledByWebhooks()...)
 	add(driver.WorkAtRisk, i.Headroom.Evicting()...)
 	if stalled, all := i.stalled(); !all { // see Stalled
 		add(driver.SomeNotSaved, stalled...)

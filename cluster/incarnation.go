@@ -140,6 +140,7 @@ func startIncarnation(ctx context.Context, c *Config, clients redisx.Clients, s 
 	i.Tasks.Go(func() { i.Lease.Others.Run(i.Ctx, i.deathWatch.Dead()) })
 	i.Tasks.Go(func() { i.audit.Run(i.Ctx, i.Lease.Others.Living, i.gossip.Members) })
 	i.Tasks.Go(func() { i.Headroom.Run(i.Ctx) })
+	i.Tasks.Go(func() { i.Headroom.MeasureUsage(i.Ctx, i.measureUsage) })
 	i.Tasks.Go(func() { i.KeepAlive(i.Ctx, cmp.Or(c.keepAliveInterval, redisx.KeepAliveInterval)) })
 	i.Tasks.Go(func() { i.damaged.Run(i.Ctx) })
 	i.Tasks.Go(func() { i.versions.run(i.Ctx) })

@@ -36,19 +36,18 @@ func leavesCold(q *request.Request) bool {
 	return q.Kind == request.AskRead || q.Kind == request.AskBans || q.Kind == request.AskArchive || q.Kind == request.AskSay || q.DryRun
 }
 
-// neverWaits reports whether a request deletes, erases or bans, and so must not wait for space.
+// neverWaits reports whether a request deletes, erases or moderates, and so must not wait for space.
 func neverWaits(ctx context.Context, q *request.Request) bool {
-	bans := q.For > 0 && (q.Kind == request.AskBan || q.Kind == request.AskModerate && q.Measure.Ban)
-	return bans || q.Kind.Unguarded() == request.AskDelete || isErasure(ctx)
+	return request.Moderates(q) || q.Kind.Unguarded() == request.AskDelete || isErasure(ctx)
 }
 
 // claimSpace keeps a backend's request from taking the memory in Redis that clients' edits need. With an archive, the request
-// waits for idle rooms to go cold. The caller must call release once the request is answered.
+// waits for idle rooms to go cold, if that makes enough space. The caller must call release once the request is answered.
 func (n *Node) claimSpace(ctx context.Context, id string, q *request.Request) (release func(), err error) {
 	i := n.current.Load()
 	server := i.Headroom.Of(ctx, replog.PartitionOf(id))
 	appended := int64(len(q.Text))
-	nothingGoesCold := i.archiver == nil || i.archiver.Warmed()
+	nothingGoesCold := i.nothingGoesCold()
 	switch {
 	case nothingGoesCold && q.TakesSpace() && server.Scarce(appended):
 		n.stats.refusedForSpace.Store(new(time.Now()))
@@ -132,7 +131,7 @@ func (n *Node) awaitSpace(ctx context.Context, server *redishealth.Server, appen
 		if release, ok := server.Claim(appended, stored, saveTime); ok {
 			return release, nil
 		}
-		if cost.StandBy(ctx); !flow.Sleep(ctx, spacePollInterval, nil) {
+		if cost.StandBy(ctx); !server.RequestCooling(appended, stored) || !flow.Sleep(ctx, spacePollInterval, nil) {
 			n.stats.refusedForSpace.Store(new(time.Now()))
 			return nil, &room.NotAsked{Why: driver.ErrRedisShort}
 		}
@@ -164,7 +163,7 @@ func (n *Node) spaceFindings() []driver.Finding {
 	}}
 }
 
-// wantedSpace returns the most memory in Redis that a large request waits for on any node.
+// wantedSpace returns the most memory in Redis that a request waits for on any node.
 func (i *incarnation) wantedSpace() (bytes int64) {
 	for _, m := range i.members() {
 		bytes = max(bytes, m.About.Wanted)

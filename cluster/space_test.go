@@ -24,15 +24,23 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-func waitsBriefly(c *Config) { c.spaceTimeout = time.Millisecond }
+// waitsForever makes a test time out if a request waits for space in vain.
+func waitsForever(c *Config) { c.spaceTimeout = time.Hour }
 
-// makeShort fills three quarters of Redis with the key "other data".
-func (s *testBackends) makeShort(n *Node) {
-	const limit = 64 << 20
+// fill sets a limit of 32 MiB above what Redis uses, and fills it to a percentage with the key "other data".
+func (s *testBackends) fill(n *Node, percent int64) {
 	ctx := s.t.Context()
-	check(s.t, s.redis.SetRange(ctx, "other data", limit*3/4-s.usedMemory(), "x").Err())
-	setMaxMemory(s.t, s.redis.Client, s.usedMemory()*4/3)
-	poll.Until(s.t, "Redis to be short", func() bool { return n.current.Load().Headroom.Of(ctx, 0).Short() })
+	limit := s.usedMemory() + 32<<20
+	check(s.t, s.redis.SetRange(ctx, "other data", limit*percent/100-s.usedMemory(), "x").Err())
+	limit = s.usedMemory() * 100 / percent // the allocator has rounded up
+	setMaxMemory(s.t, s.redis.Client, limit)
+	poll.Until(s.t, "the limit to be known", func() bool { return n.current.Load().Headroom.Of(ctx, 0).MaxMemory() == limit })
+}
+
+// makeScarce fills Redis beyond what backends may use, and returns once the node knows that cooling would not help.
+func (s *testBackends) makeScarce(n *Node) {
+	s.fill(n, 80)
+	poll.Until(s.t, "Redis to be scarce", n.current.Load().Headroom.Of(s.t.Context(), 0).StaysScarce)
 }
 
 // callAPI sends a call like "PUT /path body" for a room. It has an idempotency key if it is a POST.
@@ -58,44 +66,42 @@ func callAPI(ctx context.Context, t *testing.T, n *Node, id, call string) *httpt
 	return w
 }
 
-func TestAPIBringsNoRoomIntoAShortRedis(t *testing.T) {
-	const ok, done, missing, waits = http.StatusOK, http.StatusNoContent, http.StatusNotFound, http.StatusServiceUnavailable
+func TestAPIBringsNoRoomIntoAScarceRedis(t *testing.T) {
+	const ok, done, missing, refused = http.StatusOK, http.StatusNoContent, http.StatusNotFound, http.StatusServiceUnavailable
 	calls := []struct {
 		call   string
 		status int
 	}{
 		{"GET ", ok},
-		{"PUT ", waits},
+		{"PUT ", refused},
 		{"GET /document", ok},
-		{`PATCH /document {"documentPatches":[{"n/Note":{"x":1}}]}`, waits},
+		{`PATCH /document {"documentPatches":[{"n/Note":{"x":1}}]}`, refused},
 		{"GET /entities", ok},
 		{"GET /entities/n", ok},
-		{"DELETE /entities/n", waits},
+		{"DELETE /entities/n", refused},
 		{"GET /export", ok},
-		{"GET /changes?since=0", waits},
-		{"GET /changes?since=0 stream", waits},
-		{"GET /presence", waits},
-		{`PUT /presence/c {"ephemeralPatches":[]}`, waits},
+		{"GET /changes?since=0", refused},
+		{"GET /changes?since=0 stream", refused},
+		{"GET /presence", refused},
+		{`PUT /presence/c {"ephemeralPatches":[]}`, refused},
 		{"DELETE /presence/c", missing},
 		{"POST /events {}", done},
 		{"GET /sessions", ok},
 		{`PATCH /sessions/s {"permissions":"readonly"}`, missing},
 		{"DELETE /sessions/s", missing},
 		{"GET /bans", ok},
-		{"DELETE /bans/troll", waits},
 		{"GET /subjects", ok},
-		{`PUT /subjects/u/grant {"permissions":"readonly","ttl":"1h"}`, waits},
 		{"GET /history", ok},
 		{`POST /versions {"name":"v"}`, http.StatusCreated},
 		{"GET /versions", ok},
-		{`POST /restore {"at":"NOW"}`, waits},
-		{`POST /revert {"from":"NOW","subject":"u"}`, waits},
+		{`POST /restore {"at":"NOW"}`, refused},
+		{`POST /revert {"from":"NOW","subject":"u"}`, refused},
 		{"PUT /files/f text", http.StatusCreated},
 		{"GET /files", ok},
 		{"POST /prune-files", ok},
 	}
 	s := newTestBackends(t)
-	n := s.node("a", idlesQuickly, waitsBriefly)
+	n := s.node("a", idlesQuickly, waitsForever)
 	var ids []string
 	for i := range calls {
 		ids = append(ids, fmt.Sprint("r", i))
@@ -103,12 +109,15 @@ func TestAPIBringsNoRoomIntoAShortRedis(t *testing.T) {
 		check(t, errors.Join(err, n.Ban(t.Context(), ids[i], "troll", time.Hour, "")))
 	}
 	s.awaitCold(ids...)
-	s.makeShort(n)
+	s.makeScarce(n)
 	for i, c := range calls {
 		ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout) // a stream has no end
 		w := callAPI(ctx, t, n, ids[i], strings.Replace(c.call, "NOW", time.Now().UTC().Format(time.RFC3339Nano), 1))
+		if ctx.Err() != nil {
+			t.Errorf("%s has waited for space that cooling cannot free", c.call)
+		}
 		cancel()
-		if w.Code != c.status || w.Code == waits && w.Header().Get("Retry-After") == "" {
+		if w.Code != c.status || w.Code == refused && w.Header().Get("Retry-After") == "" {
 			t.Errorf("%s: %d %v %.300s", c.call, w.Code, w.Header(), w.Body)
 		}
 		if n.stats.archive.Fetched.Swap(0) > 0 {
@@ -155,17 +164,17 @@ type sizedStorage struct {
 
 func (s sizedStorage) StoredSize(string) int64 { return s.size }
 
-func TestWaitForSpaceLoadsNothingFromAnAppsStorage(t *testing.T) {
+func TestRefusalForSpaceLoadsNothingFromAnAppsStorage(t *testing.T) {
 	for size, want := range map[int64]error{0: driver.ErrRedisShort, 100: driver.ErrRedisShort, 1 << 30: room.ErrNoSpace} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			s, storage := newTestBackends(t), &countedStorage{Storage: new(store.Memory)}
 			check(t, storage.Save(t.Context(), "r", bulkRoom(t, 100)))
-			n := s.node("a", idlesQuickly, waitsBriefly, func(c *Config) {
+			n := s.node("a", idlesQuickly, waitsForever, func(c *Config) {
 				if c.Storage = storage; size > 0 {
 					c.Storage = sizedStorage{storage, size}
 				}
 			})
-			s.makeShort(n)
+			s.makeScarce(n)
 			_, err := n.Write(t.Context(), "r", room.Write{Patches: []byte(`[{"n/Note":{"x":1}}]`)})
 			if !errors.Is(err, want) || storage.loads.Load() > 0 {
 				t.Errorf("got %v after %d loads", err, storage.loads.Load())
@@ -209,7 +218,7 @@ func TestLargeRequestMakesOtherNodesRoomsGoCold(t *testing.T) {
 	limit := 3 * used // not short
 	setMaxMemory(t, s.redis.Client, limit)
 	poll.Until(t, "the limit to be known", func() bool { return a.current.Load().Headroom.Of(ctx, 0).MaxMemory() == limit })
-	free := limit*5/8 - used
+	free := limit*3/4 - used
 	_, err = a.Create(ctx, "large", bulkRoom(t, int(free+rooms/4*roomBytes)/2)) // which Redis holds twice
 	check(t, err)
 }
@@ -217,16 +226,13 @@ func TestLargeRequestMakesOtherNodesRoomsGoCold(t *testing.T) {
 func TestBansInManyColdRoomsDoNotFillRedis(t *testing.T) {
 	s, ctx := newTestBackends(t), t.Context()
 	n := s.node("a", idlesQuickly, func(c *Config) { c.recentFor = always(time.Second) })
-	const rooms, roomBytes, limit = 48, 256 << 10, 32 << 20
+	const rooms, roomBytes = 48, 256 << 10
 	document := bulkRoom(t, roomBytes)
 	for i := range rooms {
 		check(t, s.direct.Save(ctx, fmt.Sprint("r", i), document))
 	}
-	// Nothing can go cold, and there is space for only two thirds of the rooms.
-	check(t, s.redis.SetRange(ctx, "other data", limit*5/8-s.usedMemory(), "x").Err())
-	setMaxMemory(t, s.redis.Client, s.usedMemory()+limit*3/8)
+	s.fill(n, 76) // less than half of the rooms fit
 	server := n.current.Load().Headroom.Of(ctx, 0)
-	poll.Until(t, "Redis to be short", server.Short)
 
 	var bans errgroup.Group
 	for i := range rooms {

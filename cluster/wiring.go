@@ -71,7 +71,7 @@ func newHeadroom(i *incarnation) *redishealth.Headroom {
 	return redishealth.NewHeadroom(redishealth.HeadroomConfig{
 		Appending: i.Appending, Control: i.Control, Keys: i.Keys, Logger: i.Log, Journal: i.config.Journal, StalledAfter: i.config.stalledAfter,
 		Nodes: func() int { return len(i.members()) }, FreeSpace: i.ownership.WakeAll, Restore: i.ownership.Restore, MasterReplaced: i.MasterReplaced,
-		WantedAnywhere: i.wantedSpace,
+		WantedAnywhere: i.wantedSpace, CanCool: i.canCool,
 	})
 }
 

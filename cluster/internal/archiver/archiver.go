@@ -90,17 +90,24 @@ func (a *Archiver) Status() room.ArchiveStatus {
 	s.Checks, s.Mismatches = a.config.Store.Checks()
 	rollbacks := a.config.Lease.Rollbacks()
 	s.Rollbacks, s.WentBack = rollbacks.Count, rollbacks.Last
-	if err := a.failure.Load(); err != nil {
-		s.Err = *err
-	} else if a.unresponsive.total.Load() {
-		s.Err = errUnresponsive
-	}
+	s.Err = a.Failure()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for p := range a.partitions {
 		p.addTo(&s)
 	}
 	return s
+}
+
+// Failure returns the error of the last call to the store, or nil if the store works.
+func (a *Archiver) Failure() error {
+	if err := a.failure.Load(); err != nil {
+		return *err
+	}
+	if a.unresponsive.total.Load() {
+		return errUnresponsive
+	}
+	return nil
 }
 
 // recordError records an error of work on a room, if there is one, and returns it.

@@ -28,7 +28,7 @@
 //
 // The owner verifies an unused room in the archive. One fenced script then removes it, if the checkpoint is
 // unchanged, has no sessions, and the log is trimmed past it. A lock keeps that script apart from a load.
-// A room is unused after ColdAfter, or sooner if Redis is short of memory or only a backend has used it (early.go).
+// A room is unused after ColdAfter, or sooner if Redis needs its space or only a backend has used it (early.go).
 //
 // # Coming back (thaw.go)
 //

@@ -38,7 +38,7 @@ type About struct {
 	Version    string `json:"build"`
 	NoKeys     bool   `json:"nokeys,omitempty"` // it has never had a key to verify tokens with
 	Scarce     bool   `json:"scarce,omitempty"` // it is short of memory
-	Wanted     int64  `json:"wanted,omitempty"` // bytes in Redis for which a large request waits
+	Wanted     int64  `json:"wanted,omitempty"` // bytes in Redis for which a request waits
 	Boot       int64  `json:"-"`                // µs since 1970
 }
 

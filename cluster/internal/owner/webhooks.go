@@ -97,7 +97,7 @@ func (h *hooks) maxBytes(ctx context.Context) int64 {
 	if all := redis.MaxMemory(); all > 0 {
 		maxSize = min(maxSize, all/64)
 	}
-	if redis.Scarce(0) {
+	if redis.StaysScarce() {
 		maxSize /= 16
 	}
 	return maxSize

@@ -10,7 +10,7 @@ type claims struct {
 	running   int64          // for the requests that have no answer yet
 	unsaved   []unsavedClaim // for the checkpoints of answered requests
 	refusedAt time.Time
-	largest   int64 // of the refused claims
+	largest   int64 // of the claims that wait for cooling
 	largestAt time.Time
 }
 
@@ -39,13 +39,10 @@ func (c *claims) addUnsaved(bytes int64, until time.Time) {
 	c.unsaved = append(c.unsaved, unsavedClaim{bytes, until.Add(unsavedPrecision)})
 }
 
-// isRefusing reports whether a request waits for space. A large one may do so while Redis is far from full.
-func (c *claims) isRefusing() bool { return time.Since(c.refusedAt) < pollInterval }
-
-func (c *claims) refuse(bytes int64) {
-	c.refusedAt = time.Now()
+// want records that a claim waits for cooling.
+func (c *claims) want(bytes int64) {
 	if bytes >= c.wanted() {
-		c.largest, c.largestAt = bytes, c.refusedAt
+		c.largest, c.largestAt = bytes, time.Now()
 	}
 }
 
@@ -57,31 +54,28 @@ func (c *claims) wanted() int64 {
 	return c.largest
 }
 
-// Wanted returns the largest claim that waits on this node, if that needs more than a Redis has free when it stops being short.
-// The other nodes have to learn of it, or their idle rooms would stay.
+// Wanted returns the largest claim that waits on this node. The other nodes have to learn of it, or their idle rooms would stay.
 func (h *Headroom) Wanted() (bytes int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, s := range h.servers {
 		s.mu.Lock()
-		if wanted := s.claims.wanted(); wanted > closed.bytes(s.max)-short.bytes(s.max) {
-			bytes = max(bytes, wanted)
-		}
+		bytes = max(bytes, s.claims.wanted())
 		s.mu.Unlock()
 	}
 	return bytes
 }
 
 // Claim sets memory aside for a backend's request that appends some bytes, and makes an owner store others. It fails if
-// that would leave too little for clients. The caller must call release once the request is answered. The memory for its
+// Redis would become scarce. The caller must call release once the request is answered. The memory for its
 // checkpoint then stays claimed for saveTime.
 func (s *Server) Claim(appended, stored int64, saveTime time.Duration) (release func(), ok bool) {
 	bytes := copies*appended + stored
 	nodes := int64(max(1, s.h.Nodes())) // the other nodes may admit as much at the same moment
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.exceedsLocked(closed, s.claims.total()+bytes) {
-		s.claims.refuse(bytes)
+	if s.scarceLocked(s.claims.total() + bytes) {
+		s.claims.refusedAt = time.Now()
 		return nil, false
 	}
 	s.claims.running += bytes * nodes
@@ -94,8 +88,22 @@ func (s *Server) Claim(appended, stored int64, saveTime time.Duration) (release 
 	}, true
 }
 
+// RequestCooling makes idle rooms leave Redis for a claim that has failed, if the claim would fit without them. It reports
+// whether the claim should wait for that. A waiting caller repeats the call several times a second.
+func (s *Server) RequestCooling(appended, stored int64) (shouldWait bool) {
+	bytes := copies*appended + stored
+	canCool := s.h.CanCool()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.fitsAfterCoolingLocked(bytes) {
+		return false
+	}
+	s.claims.want(bytes) // even after the archive has failed, since only another attempt shows that it is back
+	return canCool
+}
+
 // CouldHold reports whether [Server.Claim] would succeed in an empty Redis.
 func (s *Server) CouldHold(appended, stored int64) bool {
 	limit := s.MaxMemory()
-	return limit == 0 || copies*appended+stored <= closed.bytes(limit)
+	return limit == 0 || copies*appended+stored <= scarceAt(limit)
 }

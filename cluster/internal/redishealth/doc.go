@@ -1,6 +1,12 @@
 // Package redishealth checks whether a Redis is usable as configured, turns its errors into messages
 // that say what to do, and tracks how much memory it has left ([Headroom]).
 //
+// # Before Redis is full
+//
+// Redis is scarce once it has only two reserves left (see below). A backend's requests are admitted up to there (claim.go). Beyond
+// it, a request waits if cooling can make its space, and is refused otherwise. Deletions and moderation are admitted
+// anyway (overdraft.go). Redis may hold other data too, so the nodes estimate what cooling can free (usage.go).
+//
 // # When Redis is full
 //
 // During a peak, it is the logs that fill Redis. Checkpoints and trims free them, but only after the outputs

@@ -29,6 +29,8 @@ type HeadroomConfig struct {
 	Nodes func() int
 	// WantedAnywhere returns the largest [Headroom.Wanted] among the nodes.
 	WantedAnywhere func() int64
+	// CanCool reports whether idle rooms can leave Redis at the moment.
+	CanCool func() bool
 	// FreeSpace is called repeatedly while a Redis is full.
 	FreeSpace func()
 	// Restore is called when a Redis that could evict keys no longer can. There is no way to know
@@ -144,7 +146,7 @@ func (h *Headroom) pollAll(ctx context.Context) {
 // poll polls one server. If the server is unreachable, its state is unchanged. If it hides its limit,
 // only a refused write shows that it is full, and only a probe that it has space again.
 func (h *Headroom) poll(ctx context.Context, c *redis.Client, s *Server) {
-	spent := s.spent.Load()
+	spent, measured := s.spent.Load(), s.measured.Swap(nil)
 	text, err := c.Info(ctx, "memory").Result()
 	if reply := redis.Error(nil); err != nil && !errors.As(err, &reply) {
 		return
@@ -154,11 +156,12 @@ func (h *Headroom) poll(ctx context.Context, c *redis.Client, s *Server) {
 	used, limit := redisx.Memory(info)
 	s.mu.Lock()
 	s.used, s.max = used, limit
+	s.updateUsageLocked(measured)
 	s.spent.Add(-spent)
 	s.mu.Unlock()
 	left := int64(math.MaxInt64)
 	if limit > 0 {
-		left = limit - reserveOf(limit) - used
+		left = fullAt(limit) - used
 	}
 	s.left.Store(max(0, left) / int64(4*max(1, h.Nodes()))) // other nodes' appends, and their results, need memory too
 	full := left <= 0 || h.stillRefuses(ctx, s)

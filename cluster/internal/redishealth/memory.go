@@ -25,6 +25,9 @@ type Server struct {
 	// spent counts the bytes that this node has appended since the last poll.
 	spent atomic.Int64
 
+	// measured is a usage that waits for the next poll.
+	measured atomic.Pointer[measuredUsage]
+
 	overdraft overdraft
 	refusals  refusals
 	// refusedAt is the partition of the last write that Redis refused as full. It is nil once a probe has succeeded.
@@ -33,6 +36,7 @@ type Server struct {
 	mu        sync.Mutex
 	used, max int64 // bytes, as of the last poll; 0: unknown
 	claims    claims
+	usage     measuredUsage
 	warnedAt  time.Time // time of the last "full" warning
 	warned    bool      // a warning was logged since it became full
 	evicts    string    // what is wrong with its policy; see [redisx.Evicts]
@@ -68,40 +72,25 @@ func (s *Server) setPolicy(policy string) {
 // Full reports whether appends must wait.
 func (s *Server) Full() bool { return s.full.Load() }
 
-// level is a stage on Redis's way to being full, given by how many reserves it has left.
-type level float64
+// fullAt returns the use of memory at which appends stop in a Redis with a limit.
+func fullAt(limit int64) int64 { return limit - reserveOf(limit) }
 
-const (
-	short level = 4
-	// closed lies before scarce, so that a bulk job costs no other room its undelivered events. It leaves space for the saves
-	// in progress, which hold a room's old and new pages.
-	closed level = 3
-	scarce level = 2
-)
-
-// bytes returns the use of memory at which a Redis with a limit reaches the level.
-func (l level) bytes(limit int64) int64 { return limit - int64(float64(l)*float64(reserveOf(limit))) }
+// scarceAt returns the use of memory beyond which a Redis with a limit keeps its space for clients' edits.
+func scarceAt(limit int64) int64 { return limit - 2*reserveOf(limit) }
 
 // copies is how often Redis holds appended data, which stays in the log until it is also in a checkpoint.
 const copies = 2
-
-// Short reports whether Redis has so little memory left that idle rooms should leave it.
-func (s *Server) Short() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.exceedsLocked(short, 0) || s.exceedsLocked(closed, s.h.wantedAnywhere.Load()) || s.claims.isRefusing()
-}
 
 // Scarce reports whether Redis would have no space, after more appended bytes, for data that edits do not need: new rooms,
 // and events that nobody fetches.
 func (s *Server) Scarce(more int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.exceedsLocked(scarce, copies*more)
+	return s.scarceLocked(copies * more)
 }
 
-func (s *Server) exceedsLocked(l level, more int64) bool {
-	return s.full.Load() || s.max > 0 && s.used+copies*s.spent.Load()+more > l.bytes(s.max)
+func (s *Server) scarceLocked(more int64) bool {
+	return s.full.Load() || s.max > 0 && s.used+copies*s.spent.Load()+more > scarceAt(s.max)
 }
 
 // MaxMemory returns maxmemory in bytes, or 0 if it is unlimited or unknown.

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// unknownReserve is the overdraft of a Redis that is full and hides its limit.
-	unknownReserve = 4 << 20
+	// unknownOverdraft is the overdraft of a Redis that is full and hides its limit.
+	unknownOverdraft = 4 << 20
 	// maxOverdraftAge is how long a room counts if it does not go cold, as when a client has joined it.
 	maxOverdraftAge       = 15 * time.Second
 	overdraftPollInterval = 50 * time.Millisecond
@@ -36,7 +36,7 @@ type overdrawn struct {
 }
 
 // Overdraw is [Server.Claim] for a request that brings a cold room into Redis, and must succeed however little memory is left.
-// Such rooms may take one reserve beyond the space. Further requests wait until earlier rooms are cold again, or ctx ends.
+// Such rooms may take half of what a scarce Redis has left for edits. Further requests wait until earlier rooms are cold again, or ctx ends.
 // isCold may be called after the request is answered.
 func (s *Server) Overdraw(ctx context.Context, stored int64, saveTime time.Duration, isCold func(context.Context) bool) (release func(), ok bool) {
 	o := &s.overdraft
@@ -51,11 +51,14 @@ func (s *Server) Overdraw(ctx context.Context, stored int64, saveTime time.Durat
 			return release, true
 		}
 		bytes := stored * int64(max(1, s.h.Nodes())) // the other nodes may admit as much at the same moment
-		if o.shrinkTo(ctx, cmp.Or(reserveOf(s.MaxMemory()), unknownReserve)-bytes) {
+		if o.shrinkTo(ctx, cmp.Or(reserveOf(s.MaxMemory())/2, unknownOverdraft)-bytes) {
 			r := &overdrawn{bytes: bytes, since: time.Now(), isCold: isCold}
 			o.rooms, o.bytes = append(o.rooms, r), o.bytes+bytes
 			return func() { r.answered.Store(true) }, true
 		}
+		s.mu.Lock()
+		s.claims.want(stored)
+		s.mu.Unlock()
 		if cost.StandBy(ctx); !flow.Sleep(ctx, overdraftPollInterval, nil) {
 			return nil, false
 		}
