@@ -37,7 +37,8 @@ func (n *Node) findings(ctx context.Context) (list []roomhttp.Finding) {
 	var found, past []driver.Finding
 	if host := n.Host().Driver(); host.Findings != nil {
 		found = host.Findings(ctx)
-		past = explainAll(recentIncidents(host.Node))
+		_, hasArchive := n.Host().ArchiveStatus()
+		past = explainAll(recentIncidents(host.Node, hasArchive))
 	} else {
 		found = append(n.localFindings(), n.Health.findings()...)
 	}
@@ -153,6 +154,8 @@ func explain(line string) driver.Finding {
 	switch {
 	case topic == "pages":
 		return driver.FindingOf(driver.PeopleRefused, text)
+	case topic == redisTopic:
+		return explainRedis(text)
 	case topic == "nodes" && strings.HasPrefix(text, `"`):
 		return driver.FindingOf(driver.Interrupted, "the node "+text)
 	case topic == "nodes":

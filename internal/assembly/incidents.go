@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// incidentWindow is how long a node's death or hang is reported.
+	// incidentWindow is how long a node's death or hang, or a failure of Redis, is reported.
 	incidentWindow = 10 * time.Minute
 	// incidentTimeout bounds the reading of the events, so that the other checks are shown while Redis is down.
 	incidentTimeout = time.Second
@@ -28,9 +28,9 @@ type eventSource interface {
 	Events(ctx context.Context, after string) ([]journal.Entry, error)
 }
 
-// recentIncidents returns a line for each node that has recently died or hung. It reads the cluster's events, so a node
-// also knows what has happened before it started.
-func recentIncidents(source eventSource) []string {
+// recentIncidents returns a line for each node that has recently died or hung, after those about Redis. It reads the
+// cluster's events, so a node also knows what has happened before it started.
+func recentIncidents(source eventSource, hasArchive bool) []string {
 	ctx, cancel := context.WithTimeout(context.Background(), incidentTimeout)
 	defer cancel()
 	since := time.Now().Add(-incidentWindow)
@@ -43,10 +43,11 @@ func recentIncidents(source eventSource) []string {
 			return []string{unknownIncidents + shorttext.OneLine(err)}
 		}
 		if len(some) == 0 {
-			return incidentLines(events, since)
+			outage, ofNodes := splitOutage(events)
+			return slices.Concat(lossLines(events, hasArchive), outageLines(outage), incidentLines(ofNodes, since))
 		}
 		after = some[len(some)-1].ID
-		events = append(events, slices.DeleteFunc(some, func(e journal.Entry) bool { return e.Kind != journal.Node })...)
+		events = append(events, slices.DeleteFunc(some, func(e journal.Entry) bool { return e.Kind != journal.Node && e.Kind != journal.Ownership })...)
 	}
 }
 
@@ -64,7 +65,7 @@ func incidentLines(events []journal.Entry, since time.Time) (lines []string) {
 		case e.Time.Before(since):
 		case e.Cause == "died" && !left[e.Subject]: // the others also notice the exit of a node that has left
 			what = "died or stopped answering at %s: check its log, and whether it was killed for its memory or its machine failed"
-		case (e.Cause == "lease expired" || e.Cause == "lease lapsed") && (left[e.Subject] || !died[e.Subject]):
+		case (e.Cause == "lease expired" || e.Cause == "lease lapsed" || e.Cause == journal.LostRedis) && (left[e.Subject] || !died[e.Subject]):
 			what = "hung or could not reach Redis at %s: check its log, its CPU limit and its network"
 		}
 		name := nodeName(e.Subject)

@@ -11,6 +11,7 @@
 //	rooms.go, wal.go     the rooms of a single node, and its write-ahead log
 //	cluster.go           the rooms of a cluster's node
 //	incidents.go         the nodes that have recently died or hung
+//	redisincidents.go    Redis's recent outages and losses
 //	archive.go           waiting for an archive, and watching it
 //	single.go            how a single node uses an archive, and hands it over
 //	webhooks.go          room events

@@ -27,6 +27,14 @@ const (
 	LeftOut   Kind = "left_out"  // events that were only counted
 )
 
+// The causes of the events about Redis, which a cluster's health is derived from.
+const (
+	LostRedis       = "lost Redis"                            // of kind Node: its lease has lapsed because Redis kept failing
+	RoomRestored    = "room written back to Redis"            // of kind Node, counted per room
+	RedisEmptied    = "restored after Redis was emptied"      // of kind Ownership
+	RedisRolledBack = "restored after Redis lost some writes" // of kind Ownership
+)
+
 // Entry is a notable event. Repeats are merged into one entry with a count.
 type Entry struct {
 	// ID increases with time. A reader resumes by passing the last ID it saw.

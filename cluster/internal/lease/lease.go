@@ -69,7 +69,8 @@ type Lease struct {
 
 	start    time.Time // reference for the clock's times
 	clock    *liveness.Clock
-	released atomic.Bool // the node has removed itself from Redis
+	released atomic.Bool  // the node has removed itself from Redis
+	failures atomic.Int64 // of the latest renewals, in a row
 }
 
 // New returns a lease that is invalid until its first renewal.
@@ -125,13 +126,15 @@ func (l *Lease) Renew(ctx context.Context) error {
 	if l.clock.Lapse(time.Since(l.start)) {
 		l.Counts.Lapsed.Add(1)
 		l.Logger.Warn("the lease has lapsed: until it is renewed, nothing is sent to clients; is Redis slow or unreachable?", "ttl", l.TTL)
-		l.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "lease lapsed", Subject: l.ID})
+		l.Journal.Note(journal.Entry{Kind: journal.Node, Cause: l.lapseCause(), Subject: l.ID})
 	}
 	began := time.Since(l.start)
 	seen, err := l.exchange(ctx)
 	if err != nil {
+		l.failures.Add(1)
 		return err
 	}
+	l.failures.Store(0)
 	if seen.Tombstoned(l.ID) {
 		l.End(ErrDeclaredDead)
 		return ErrDeclaredDead
@@ -146,6 +149,14 @@ func (l *Lease) Renew(ctx context.Context) error {
 	l.clock.Extend(began)
 	l.Outages.Recovered()
 	return nil
+}
+
+// lapseCause tells a Redis that fails from a node that has hung, which times out in one renewal at most.
+func (l *Lease) lapseCause() string {
+	if l.failures.Load() > 1 {
+		return journal.LostRedis
+	}
+	return "lease lapsed"
 }
 
 // exchange writes the lease's expiry and reads the other leases. It reads this node's tombstone

@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/journal"
 )
 
 // restorer repairs a partition after Redis has rolled back to an earlier state, as when a lagging
@@ -37,27 +38,50 @@ func (r *restorer) force() {
 // verify restores the partition if that was requested, or if Redis has lost writes.
 func (r *restorer) verify() {
 	forced := r.forced.Swap(false)
-	if forced || r.rolledBack() {
+	if r.rolledBack() {
 		r.restore()
+	} else if forced {
+		r.rewrite()
 	}
 }
 
-// restore reads the data that only Redis has, and starts rewriting everything the owner knows.
+// restore rewrites the partition after Redis has lost writes, and records that in the journal.
 func (r *restorer) restore() {
+	base, ok := r.rewrite()
+	if !ok {
+		return
+	}
+	cause := journal.RedisRolledBack
+	if base.Position == (replog.ID{}) && len(base.Voids) == 0 { // even the first claim leaves a void
+		cause = journal.RedisEmptied
+	}
+	r.recordOwnership(cause, 0)
+	if rooms := len(r.replica.Rooms); rooms > 0 {
+		r.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: journal.RoomRestored, Subject: r.env.ID, Count: rooms})
+	}
+}
+
+// rewrite reads the data that only Redis has, and starts rewriting everything the owner knows. It returns the start of
+// the log as Redis had it, unless the partition has ended.
+func (r *restorer) rewrite() (base replog.PartitionCheckpoint, ok bool) {
 	r.loader.restart()
 	r.config.Counts.Restored.Add(1)
 	r.env.Log.Warn("Redis has lost some of a partition's data; its owner is restoring it from memory", "partition", r.number)
-	_ = r.retry("a partition cannot be restored", r.restoreOnce)
+	err := r.retry("a partition cannot be restored", func(ctx context.Context) (err error) {
+		base, err = r.rewriteOnce(ctx)
+		return err
+	})
+	return base, err == nil
 }
 
-func (r *restorer) restoreOnce(ctx context.Context) error {
+func (r *restorer) rewriteOnce(ctx context.Context) (replog.PartitionCheckpoint, error) {
 	r.saver.await()
 	r.chain.Read("") // until the log is trimmed to the owner's position
 	r.out.Add(r.replica.FinishWork())
 	r.out.emit()
 	base, err := r.retake()
 	if err != nil {
-		return err
+		return base, err
 	}
 	r.checkUpto(r.replica.Position) // Redis may have marks again that were removed
 	r.out.events.hooks.rewind()
@@ -69,7 +93,7 @@ func (r *restorer) restoreOnce(ctx context.Context) error {
 	r.loader.startJobs(names)
 	r.out.emit()
 	r.saver.start(true)
-	return ctx.Err()
+	return base, ctx.Err()
 }
 
 // retake resumes the chain and returns the log's base as stored in Redis.

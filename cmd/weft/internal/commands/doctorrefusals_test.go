@@ -64,6 +64,11 @@ func TestDoctorNamesFailedNodes(t *testing.T) {
 	contains(t, out, `WARNING node failures: "a" died at 10:00: check its log`)
 }
 
+func TestDoctorNamesAnOutageOfRedis(t *testing.T) {
+	out := doctorOf(t, map[string]string{"/readyz": "ok\nredis: Redis was away at 10:00: check its log"})
+	contains(t, out, "WARNING redis failures: Redis was away at 10:00: check its log")
+}
+
 func TestDoctorSaysThatItCannotSeeRefusals(t *testing.T) {
 	s := weft.Start(t, clitest.WithSecret, "--api-listen", "127.0.0.1:0")
 	for _, address := range []string{s.API, s.Listen} {

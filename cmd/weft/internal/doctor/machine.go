@@ -69,6 +69,8 @@ func (c Config) server(ctx context.Context) (all []Finding) {
 			f = pagesFinding(text, level)
 		} else if text, ok := strings.CutPrefix(note, "nodes: "); ok {
 			f = findingFrom("node failures", Warning, "", text)
+		} else if text, ok := strings.CutPrefix(note, "redis: "); ok {
+			f = findingFrom("redis failures", Warning, "", text)
 		} else if note == NoDetailsNote {
 			f = skipped("refusals and node failures", "this address does not show /readyz?verbose", "set --api-url to a node's admin address, or with --one-port use a key with the scope nodes")[0]
 		}

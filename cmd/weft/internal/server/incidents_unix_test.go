@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
+	"github.com/weftsync/weft/internal/testutil/redistest"
 )
 
 // startVictim runs a node in a process of its own, which a test can pause.
@@ -54,6 +55,25 @@ func TestReadyzNamesANodeThatHangsOrDies(t *testing.T) {
 	if stream := events(); !strings.Contains(stream, `"cause":"lease expired","count":1,"subject":"victim.`) {
 		t.Errorf("the hang was not reported before the death:\n%s", stream)
 	}
+}
+
+func TestHealthNamesARedisThatWasAwayAndCameBackEmpty(t *testing.T) {
+	t.Parallel()
+	address := clitest.FreeAddr(t)
+	redis := redistest.Start(t, address, t.TempDir(), "--appendonly", "yes")
+	t.Cleanup(func() { redis.Kill() })
+	s := weft.Launch(t, withArchive(t), "--redis-url", "redis://"+address, "--gossip-listen", clitest.FreeAddr(t), "--peer-listen", "127.0.0.1:0").Ready(t)
+	page := s.Join(t, board)
+	clitest.Send(t, page, `{"type":"patch","messageId":"m","documentPatches":[{"n/Note":{"_exists":true}}]}`)
+	clitest.AwaitText(t, page, `"ack"`)
+
+	redis.Kill()
+	s.Await(t, "the lease has lapsed")
+	redis = redistest.Start(t, address, t.TempDir(), "--appendonly", "yes")
+	for _, text := range []string{"Redis was away", "came back empty", "restored 1 room from", "come back from the archive"} {
+		awaitText(t, s, "/v1/health", text)
+	}
+	awaitText(t, s, "/readyz?verbose", "redis: Redis lost its data")
 }
 
 func TestStoppingNodeKeepsItsAPIWhileTheOtherNodeIsLate(t *testing.T) {
