@@ -15,6 +15,7 @@
 //	archive.go           waiting for an archive, and watching it
 //	single.go            how a single node uses an archive, and hands it over
 //	webhooks.go          room events
+//	spool.go             the undelivered events that a single node leaves to the next
 //	appstorage.go        the failures of an application's storage, and rooms that it leaves behind
 //	filebackend.go       files beside an application's storage
 //	health.go, memory.go health checks and metrics, and the memory limit

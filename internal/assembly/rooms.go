@@ -59,7 +59,7 @@ func (n *Node) newLocalRooms(ctx context.Context) (*localRooms, error) {
 	config.Timings.WALSync = n.timeWAL()
 	var hooks *localWebhooks
 	if n.Webhooks != nil {
-		if hooks, err = n.openWebhooks(ctx); err != nil {
+		if hooks, err = n.openWebhooks(ctx, storage.fence); err != nil {
 			return nil, errors.Join(err, storage.close())
 		}
 		config.Notices = hooks.queue

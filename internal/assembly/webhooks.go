@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster"
-	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/osfile"
 	"github.com/weftsync/weft/room/webhook"
 	"github.com/weftsync/weft/store"
@@ -46,7 +45,7 @@ const WebhookFolder = ".weft.webhooks"
 
 // openWebhooks starts delivery. The queue is in the data folder, which this process must hold exclusively, or else in a
 // temporary folder. An archive carries the undelivered events from a node that stops to the next.
-func (n *Node) openWebhooks(ctx context.Context) (*localWebhooks, error) {
+func (n *Node) openWebhooks(ctx context.Context, f *fence) (*localWebhooks, error) {
 	sender, err := n.newSender()
 	if err != nil {
 		return nil, err
@@ -55,12 +54,15 @@ func (n *Node) openWebhooks(ctx context.Context) (*localWebhooks, error) {
 	if err != nil {
 		return nil, err
 	}
+	deliver := func(ctx context.Context) { sender.Deliver(ctx, w.queue, w.queue.Woken()) }
+	work := deliver
 	if n.archived() {
 		spool := n.archive.Spool()
 		if err := n.WithinStart(ctx, func(ctx context.Context) error { return w.queue.Collect(ctx, spool) }); err != nil {
 			return nil, errors.Join(err, w.closeNow())
 		}
 		w.deposit = func() { n.deposit(w.queue, spool) }
+		work = func(ctx context.Context) { collectLate(ctx, w.queue, spool, f, deliver) }
 	}
 	w.webhooks = webhooks{
 		sender: sender,
@@ -70,34 +72,8 @@ func (n *Node) openWebhooks(ctx context.Context) (*localWebhooks, error) {
 		},
 		refused: func(r wsconn.Refusals) { w.whileOpen(func() { w.queue.Refused(r.Room, refusalsOf(r)) }) },
 	}
-	w.stop = Background(func(ctx context.Context) { sender.Deliver(ctx, w.queue, w.queue.Woken()) })
+	w.stop = Background(work)
 	return w, nil
-}
-
-// depositTimeout bounds the copying of undelivered events to the archive, for which a stop and a successor wait.
-const depositTimeout = 10 * time.Second
-
-// deposit copies the undelivered events to the archive. It comes before the lease is released, so the next node finds them.
-func (n *Node) deposit(queue *webhook.File, spool webhook.Spool) {
-	ctx, cancel := context.WithTimeout(context.Background(), min(depositTimeout, n.ShutdownTimeout))
-	defer cancel()
-	if err := queue.Deposit(ctx, retryingSpool{spool}); err != nil {
-		n.Logger.Error("not all undelivered webhooks were stored in the archive; the others are lost, unless the next node has this data folder", "error", err)
-	}
-}
-
-// retryingSpool gets a part through a brief failure of the archive. It gives up soon, so that an outage delays no stop.
-type retryingSpool struct{ webhook.Spool }
-
-func (s retryingSpool) Put(ctx context.Context, name string, number int, part []byte) error {
-	const attempts = 4
-	wait := flow.Backoff{First: 100 * time.Millisecond, Max: time.Second}
-	for attempt := 1; ; attempt++ {
-		err := s.Spool.Put(ctx, name, number, part)
-		if err == nil || attempt == attempts || !wait.Wait(ctx) {
-			return err
-		}
-	}
 }
 
 // TemporaryQueueWarning says when a single node without a data folder loses webhooks.
@@ -160,7 +136,7 @@ func (n *Node) WantWebhookFolder() (done func()) {
 }
 
 // handOver leaves the undelivered events to the successor, which sends them before its own. A successor that has neither
-// asked for the archive nor wants the folder has already started, so this node goes on delivering. w may be nil.
+// asked for the archive nor wants the folder has already started, so this node delivers until it stops. w may be nil.
 func (w *localWebhooks) handOver(asked bool) error {
 	if w == nil {
 		return nil

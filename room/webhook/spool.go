@@ -157,7 +157,7 @@ func (w *partWriter) flush(ctx context.Context) {
 	w.part.Reset()
 }
 
-// Collect moves the backlogs in a spool to the end of the queue. Call it before anything appends or delivers. An error is
+// Collect moves the backlogs in a spool to the end of the queue. Nothing may deliver while it adds a part. An error is
 // the spool's, and the call may then be repeated.
 func (q *File) Collect(ctx context.Context, from Spool) error {
 	if err := q.withdraw(ctx, from); err != nil {
@@ -169,7 +169,7 @@ func (q *File) Collect(ctx context.Context, from Spool) error {
 		return diskErr
 	})
 	if diskErr != nil {
-		q.log.Error("undelivered webhooks stay in the archive until the next start, because the queue cannot be written", "folder", q.dir, "error", diskErr)
+		q.log.Error("undelivered webhooks stay in the archive, because the queue cannot be written", "folder", q.dir, "error", diskErr)
 		return nil
 	}
 	return err
@@ -207,6 +207,9 @@ func (q *File) adopt(part []byte) error {
 			endpoints = append(endpoints, l)
 		}
 	}
+	if q.isFailing() { // an earlier attempt may have left the part in memory
+		return errDiskFails
+	}
 	q.mu.Lock()
 	first := q.next
 	for _, e := range events {
@@ -218,16 +221,21 @@ func (q *File) adopt(part []byte) error {
 	if err := q.sync(); err != nil {
 		return err
 	}
-	q.mu.Lock()
-	failing := q.failing
-	q.mu.Unlock()
-	if failing {
-		return errors.New("the disk takes no events")
+	if q.isFailing() {
+		return errDiskFails
 	}
 	if err := q.ledger.adopt(endpoints, first, events); err != nil {
 		return err
 	}
 	return q.trim() // it also syncs the ledger
+}
+
+var errDiskFails = errors.New("the disk takes no events")
+
+func (q *File) isFailing() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.failing
 }
 
 // hasState reports whether the account has more than a position.
