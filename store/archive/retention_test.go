@@ -232,7 +232,7 @@ func TestRoundIsResumed(t *testing.T) {
 		Equals(t, "history", s.Kinds("r3")+s.Kinds("r5"), "")
 		s.Requests()
 		o.At(41 * day).Maintain()
-		s.WantRequests(1, 0, 1)
+		s.WantRequests(1, 0, 2)
 		FailsWith(t, s.Tend(t.Context(), o.At(48*day).Time()), room.ErrBadSnapshot)
 	})
 }

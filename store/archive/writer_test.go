@@ -377,7 +377,7 @@ func TestSecondSweepCatchesALateUpload(t *testing.T) {
 	Succeeds(t, s.Tend(t.Context(), time.Now()))
 	s.Requests()
 	Succeeds(t, s.Tend(t.Context(), time.Now().Add(23*time.Hour)))
-	s.WantRequests(1, 0, 1)
+	s.WantRequests(1, 0, 2)
 	s.Set("erased/000000000001-damaged", []byte("x"))
 	if s.Tend(t.Context(), time.Now().Add(25*time.Hour)) == nil {
 		t.Error("a damaged note is not reported")
