@@ -31,10 +31,9 @@ func (a *Archive) preview(ctx context.Context, tails *wal.Tails, id string) (vie
 	if !r.Changed {
 		return a, r.Lost, nil
 	}
-	store := *a.store.Store
-	store.Backend = &overlay{Backend: store.Backend, written: map[string]overlaid{}}
+	store := a.store.View(&overlay{Backend: a.store.Backend, written: map[string]overlaid{}})
 	view = new(*a)
-	view.store = &rooms.Store{Store: &store}
+	view.store = &rooms.Store{Store: store}
 	view.checker = newChecker()
 	u := updateOf(r)
 	u.preview = true

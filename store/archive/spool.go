@@ -24,7 +24,7 @@ const (
 type spool struct{ store *objects.Store }
 
 // Spool returns the place for a stopped node's undelivered webhooks. Package weft calls it; other programs have no use for it.
-func (a *Archive) Spool() spool { return spool{a.store.Store} } //nolint:revive // the type is not part of the API
+func (a *Archive) Spool() spool { return spool{a.store.Store} }
 
 func spoolTime(t time.Time) string { return fmt.Sprintf("%015d", t.UnixMilli()) }
 
@@ -87,7 +87,7 @@ func (s spool) takePart(ctx context.Context, key string, use func(part []byte) e
 		part, err = format.Decompress(part, maxSpoolPart)
 	}
 	if err != nil {
-		s.store.Log.Error("undelivered webhooks are lost, because their object in the archive is damaged", "key", key)
+		s.store.Log.Error("undelivered webhooks are lost, because their object in the archive is damaged", "object", key)
 	} else if err := use(part); err != nil {
 		return err
 	}

@@ -43,8 +43,8 @@ func awaitSavedEdit(t *testing.T, s *clitest.Server, room string) {
 	t.Helper()
 	url := "http://" + s.Admin + "/v1/rooms/" + room
 	poll.Until(t, "an edit to be saved", func() bool {
-		_, _ = callOnce(t.Context(), http.DefaultClient, http.MethodPut, url, "")                                                                   //nolint:bodyclose // callOnce closes it
-		_, err := callOnce(t.Context(), http.DefaultClient, http.MethodPatch, url+"/document", `{"documentPatches":[{"a/Note":{"_exists":true}}]}`) //nolint:bodyclose // likewise
+		_, _ = callOnce(t.Context(), http.DefaultClient, http.MethodPut, url, "")
+		_, err := callOnce(t.Context(), http.DefaultClient, http.MethodPatch, url+"/document", `{"documentPatches":[{"a/Note":{"_exists":true}}]}`)
 		return err == nil
 	})
 }
@@ -75,7 +75,7 @@ func TestRedisPasswordIsRotatedAsInTheManual(t *testing.T) {
 	t.Cleanup(func() { stopRedis() })
 	restartRedis := func(url string) {
 		stopRedis()
-		process, err := program.Start("redis", exec.Command(redisServer, config)) //nolint:noctx // it must outlast the node's shutdown
+		process, err := program.Start("redis", exec.Command(redisServer, config)) // t.Context() ends before the node stops
 		succeeds(t, err)
 		stopRedis = process.Kill
 		poll.Until(t, "Redis to take the password", func() bool { return accepts(url) })

@@ -66,6 +66,11 @@ type Store struct {
 	faults faults
 }
 
+// View returns a store for the same archive behind another backend.
+func (st *Store) View(b Backend) *Store {
+	return &Store{Backend: b, Location: st.Location, Log: st.Log, ID: st.ID}
+}
+
 // Retry calls do again while it fails with [ErrConflict], up to [MaxAttempts] calls in all.
 func Retry(do func() error) (err error) {
 	for range MaxAttempts {

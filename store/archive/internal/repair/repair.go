@@ -226,9 +226,9 @@ func (o Options) view(st *rooms.Store) *rooms.Store {
 	if !o.DryRun {
 		return st
 	}
-	view := *st.Store
-	view.Backend, view.Log = &dryRunBackend{Backend: st.Backend, written: map[string][]byte{}}, slog.New(slog.DiscardHandler)
-	return &rooms.Store{Store: &view}
+	view := st.View(&dryRunBackend{Backend: st.Backend, written: map[string][]byte{}})
+	view.Log = slog.New(slog.DiscardHandler)
+	return &rooms.Store{Store: view}
 }
 
 // dryRunBackend keeps writes in memory and ignores deletions. Get sees those writes, but List does not.

@@ -14,9 +14,7 @@ import (
 // withUnblocking returns a view of st that calls Unblock for the first [objects.BlockedError], and retries blocked
 // writes.
 func withUnblocking(st *rooms.Store) *rooms.Store {
-	view := *st.Store
-	view.Backend = &unblocker{Backend: st.Backend}
-	return &rooms.Store{Store: &view}
+	return &rooms.Store{Store: st.View(&unblocker{Backend: st.Backend})}
 }
 
 type unblocker struct {
