@@ -87,7 +87,7 @@ func (s spool) takePart(ctx context.Context, key string, use func(part []byte) e
 		part, err = format.Decompress(part, maxSpoolPart)
 	}
 	if err != nil {
-		s.store.Log.Error("undelivered webhooks are lost, because their object in the archive is damaged", "object", key)
+		s.store.Log.Error("undelivered webhooks are lost, because their object in the archive is damaged", "error", s.store.Failed("read", key, err))
 	} else if err := use(part); err != nil {
 		return err
 	}
