@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -51,7 +52,7 @@ func TestNoRequestKillsANode(t *testing.T) {
 		node.Launcher = containerOrNone(t)
 		must(t, node.Start(t.Context()))
 		t.Cleanup(node.Stop)
-		sendEverything(t, node)
+		sendEverything(t, weft, node)
 	})
 	t.Run("a cluster with rules", func(t *testing.T) {
 		t.Parallel()
@@ -70,7 +71,7 @@ func TestNoRequestKillsANode(t *testing.T) {
 		poll.Until(t, "both nodes to own partitions", func() bool {
 			return !slices.ContainsFunc(cluster.Nodes, func(n *local.Node) bool { return metric(t, "weft_cluster_owned_partitions", n) < partitions/3 })
 		})
-		sendEverything(t, cluster.Nodes...)
+		sendEverything(t, weft, cluster.Nodes...)
 	})
 }
 
@@ -103,7 +104,7 @@ type backend struct {
 	last  string // describes the latest request
 }
 
-func sendEverything(t *testing.T, nodes ...*local.Node) {
+func sendEverything(t *testing.T, weft string, nodes ...*local.Node) {
 	var description struct {
 		Paths map[string]map[string]operation
 	}
@@ -134,6 +135,9 @@ func sendEverything(t *testing.T, nodes ...*local.Node) {
 	b.deleteSeveralAtOnce("")
 	b.deleteSeveralAtOnce("?erase=true")
 	b.revertDeletionOfEverything()
+	for _, board := range []string{"notes", "tiny components", "long texts", "strokes"} {
+		b.importLargest(weft, board)
+	}
 }
 
 // gzipBomb is a short body that inflates to twice a node's memory.
@@ -251,6 +255,25 @@ func (b *backend) revertDeletionOfEverything() {
 	created := fmt.Sprintf(`"created":%d,`, b.deleteEverything(path, text))
 	if status, answer := b.call("POST", path+"/revert", `{"clientId":"bob","from":"`+now+`"}`); !strings.Contains(answer, created) {
 		b.t.Errorf("the revert of a board with %d bytes: %d %s", len(text), status, answer)
+	}
+}
+
+// importLargest imports the largest board of a kind that the nodes can hold, which no single request can carry.
+func (b *backend) importLargest(weft, board string) {
+	room := b.nextRoom()
+	file := filepath.Join(b.t.TempDir(), room+".json")
+	for size := requestsLimit / 3; ; size = size * 9 / 10 {
+		must(b.t, os.WriteFile(file, []byte(`{"timestamp":1,"state":{`+boards[board](size)+`}}`), 0o600))
+		out, err := exec.CommandContext(b.t.Context(), weft, "import", file, "--api-url", b.nodes[0].Admin).CombinedOutput()
+		if inParts := bytes.Contains(out, []byte("in parts")); inParts != (err == nil) {
+			b.t.Fatalf("the import of %s with %d bytes: %v: %.1000s", board, size, err, out)
+		}
+		if err == nil {
+			b.call("GET", "/v1/rooms/"+room+"/export", "")
+			b.t.Logf("the import of %s with %d KiB: peaks %v MiB", board, size>>10, b.peaks())
+			b.erase(room)
+			return
+		}
 	}
 }
 

@@ -47,3 +47,8 @@ type Usage struct {
 	FileBytes     int64 `json:"fileBytes" doc:"The size of the files, including those that deleted rooms still keep."`
 	HistoryBytes  int64 `json:"historyBytes" doc:"The compressed size of the snapshots, changes and versions in the archive, including those of deleted rooms; 0 without an archive."`
 }
+
+// MaxRoomMemory is a header of the refusal of a request that can never fit into a node's memory. It tells `weft import`
+// which documents the node can hold if they come in parts: a room may take that many bytes while it is read again, and
+// a third of them otherwise.
+const MaxRoomMemory = "Weft-Max-Room-Memory"

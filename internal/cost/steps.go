@@ -92,9 +92,16 @@ func (d Document) Create() int {
 	const perTombstone, perStampedKey, perStamp = 260, 48, 16
 	keys, fields := max(d.State.Keys, d.timestamps.Keys), max(d.State.Fields, d.timestamps.Fields)
 	stored := d.State.Stored() + perKey*(keys-d.State.Keys) + perField*(fields-d.State.Fields) + d.other
-	// The stored text takes the place of the request's body, and is longer only by the timestamps that the body lacks.
+	// The stored text takes the place of the request's, and is longer only by the timestamps that that lacks.
 	readBack := d.Parse() + max(0, perStampedKey*keys+perStamp*fields-d.timestamps.Bytes)
 	return stored + max((1+logCopies)*(d.State.Bytes+d.timestamps.Bytes), perTombstone*keys, readBack)
+}
+
+// Reread returns what a room takes while its snapshot is read beside it, as an archive and a cluster's export do.
+// Unlike the other estimates it has no margin for long lists, since it must not exclude rooms that a node serves.
+func (d Document) Reread() int {
+	d.State.lists = 0
+	return d.State.Stored() + d.State.Bytes + d.timestamps.Bytes + d.Parse()
 }
 
 // ParseAny is like [Document.Parse] for a snapshot from anywhere.

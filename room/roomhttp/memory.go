@@ -49,6 +49,12 @@ func (x *exchange) hold(s *room.Snapshot) {
 	}
 }
 
+// holdBody notes the bytes that the request keeps of its body, in place of any earlier note.
+func (x *exchange) holdBody(bytes int) {
+	cost.Hold(x.r.Context(), bytes-x.heldBody)
+	x.heldBody = bytes
+}
+
 // reserveDocument reserves the memory to parse a document that is to stay in memory.
 func (a *api) reserveDocument(x *exchange, text []byte) error {
 	if err := x.reserve(cost.OfDocument(text).ParseAny()); err != nil {
@@ -127,7 +133,12 @@ func (a *api) fits(x *exchange, held, size int) error {
 // memoryProblem returns the response for a request that does not fit, or nil if err is another error.
 func (a *api) memoryProblem(err error) *Problem {
 	if never, ok := errors.AsType[*budget.TooLargeError](err); ok {
-		return problem(http.StatusRequestEntityTooLarge, "%s: raise %s, or ask for less at once; nothing has changed", never.Error(), a.spell(setting.MemoryLimit))
+		p := problem(http.StatusRequestEntityTooLarge, "%s: raise %s, or ask for less at once; nothing has changed", never.Error(), a.spell(setting.MemoryLimit))
+		p.maxRoomMemory = never.Limit
+		if _, err := a.config.Host.History(); err != nil && a.driven.Cluster == nil { // a data folder is read only while the room is not in memory
+			p.maxRoomMemory += never.Limit / 3
+		}
+		return p
 	}
 	if !errors.Is(err, budget.ErrShort) {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/driver"
@@ -22,6 +23,8 @@ type Problem struct {
 	Title  string `json:"title" doc:"The status in words."`
 	Status int    `json:"status"`
 	Detail string `json:"detail" doc:"What is wrong with this request, and what to do."`
+
+	maxRoomMemory int64 // for [apiv1.MaxRoomMemory]; 0 unless the request can never fit into memory
 }
 
 func (p *Problem) Error() string { return p.Detail }
@@ -40,6 +43,9 @@ func (p *Problem) answerWith(w http.ResponseWriter, body any) {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	case http.StatusServiceUnavailable:
 		w.Header().Set("Retry-After", "1")
+	}
+	if p.maxRoomMemory > 0 {
+		w.Header().Set(apiv1.MaxRoomMemory, strconv.FormatInt(p.maxRoomMemory, 10))
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.Header().Del("ETag")

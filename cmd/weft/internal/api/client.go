@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/flow"
 )
 
@@ -30,6 +31,8 @@ type Client struct {
 	Progress *Progress
 	// Waits, if set, explains why requests take long.
 	Waits *Waits
+	// OnParts, if set, is called before a room's document is written in several requests.
+	OnParts func(room string)
 }
 
 // Request is an API request.
@@ -74,6 +77,8 @@ type Problem struct {
 	Title  string `json:"title"`
 	Detail string `json:"detail"`
 	JSON   []byte `json:"-"` // the response body; nil if it was not a problem document
+
+	maxRoomMemory int // see [apiv1.MaxRoomMemory]; 0 without that header
 }
 
 func (p *Problem) Error() string {
@@ -175,6 +180,7 @@ func (c *Client) attempt(ctx context.Context, r Request) (_ *http.Response, paus
 		p.JSON = text
 	}
 	p.Status = response.StatusCode
+	p.maxRoomMemory, _ = strconv.Atoi(response.Header.Get(apiv1.MaxRoomMemory))
 	if p.Title == "" {
 		p.Title = http.StatusText(p.Status)
 	}

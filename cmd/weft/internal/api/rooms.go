@@ -93,7 +93,18 @@ func (c *Client) Document(ctx context.Context, id string, keys ...string) (*room
 }
 
 // Create makes a room, as [room.Host] does.
-func (c *Client) Create(ctx context.Context, id string, s *room.Snapshot) (info room.Info, err error) {
+func (c *Client) Create(ctx context.Context, id string, s *room.Snapshot) (room.Info, error) {
+	info, err := c.create(ctx, id, s)
+	if limit, ok := partLimit(err, s); ok {
+		info, err = c.createInParts(ctx, id, s, limit)
+	}
+	return info, mapStatus(err, map[int]error{
+		http.StatusConflict: room.ErrExists, http.StatusPreconditionFailed: room.ErrExists, http.StatusRequestEntityTooLarge: room.ErrTooLarge,
+	})
+}
+
+// create makes a room with one request. s may be nil.
+func (c *Client) create(ctx context.Context, id string, s *room.Snapshot) (info room.Info, err error) {
 	var body []byte
 	if s != nil {
 		if body, err = s.WithBooleanExists().MarshalJSON(); err != nil {
@@ -105,22 +116,32 @@ func (c *Client) Create(ctx context.Context, id string, s *room.Snapshot) (info 
 		r.Query = url.Values{"repair": {"true"}}
 	}
 	err = c.withRepairs(ctx, r, &info)
-	return info, mapStatus(err, map[int]error{
-		http.StatusConflict: room.ErrExists, http.StatusPreconditionFailed: room.ErrExists, http.StatusRequestEntityTooLarge: room.ErrTooLarge,
-	})
+	return info, err
 }
 
 // Restore implements [room.Host] for a document and a dry run.
-func (c *Client) Restore(ctx context.Context, id string, r room.Restore) (done room.Restored, err error) {
-	body := bytes.NewBufferString(`{"dryRun":` + strconv.FormatBool(r.DryRun) + `,"document":`)
-	if _, err := r.Document.WithBooleanExists().WriteTo(body); err != nil {
+func (c *Client) Restore(ctx context.Context, id string, r room.Restore) (room.Restored, error) {
+	done, err := c.restore(ctx, id, r.Document, nil, r.DryRun)
+	if limit, ok := partLimit(err, r.Document); ok {
+		done, err = c.restoreInParts(ctx, id, r, limit)
+	}
+	return done, mapStatus(err, map[int]error{http.StatusNotFound: room.ErrNoRoom, http.StatusRequestEntityTooLarge: room.ErrTooLarge})
+}
+
+// restore restores some keys, which are JSON strings, with one request. Nil means all keys.
+func (c *Client) restore(ctx context.Context, id string, to *room.Snapshot, keys []string, dryRun bool) (done room.Restored, err error) {
+	body := bytes.NewBufferString(`{"dryRun":` + strconv.FormatBool(dryRun) + `,"document":`)
+	if _, err := to.WithBooleanExists().WriteTo(body); err != nil {
 		return done, err
+	}
+	if keys != nil {
+		body.WriteString(`,"keys":[` + strings.Join(keys, ",") + `]`)
 	}
 	body.WriteByte('}')
 	err = c.withRepairs(ctx, Request{
 		Method: http.MethodPost, Path: Path("rooms", id, "restore"), Header: http.Header{"Idempotency-Key": {NewKey()}}, Body: body.Bytes(), Retry: true,
 	}, &done)
-	return done, mapStatus(err, map[int]error{http.StatusNotFound: room.ErrNoRoom, http.StatusRequestEntityTooLarge: room.ErrTooLarge})
+	return done, err
 }
 
 // Delete deletes a room, as [room.Host] does.

@@ -55,6 +55,15 @@ func (c *Client) withRepairs(ctx context.Context, r Request, into any) error {
 
 // Preview returns a document as the server's rules would repair it, which is s if it obeys them.
 func (c *Client) Preview(ctx context.Context, s *room.Snapshot) (*room.Snapshot, rules.List, error) {
+	repaired, found, err := c.preview(ctx, s)
+	if limit, ok := partLimit(err, s); ok {
+		return c.previewInParts(ctx, s, limit)
+	}
+	return repaired, found, err
+}
+
+// preview is [Client.Preview] with one request.
+func (c *Client) preview(ctx context.Context, s *room.Snapshot) (*room.Snapshot, rules.List, error) {
 	body, err := s.WithBooleanExists().MarshalJSON()
 	if err != nil {
 		return nil, rules.List{}, err

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"fmt"
 	"strings"
 
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
@@ -24,11 +25,14 @@ func (s *target) group() settings.Group {
 	}}
 }
 
-// locate returns the [cli.Command.Locate] of a command that calls s, and has the command say why it waits.
+// locate returns the [cli.Command.Locate] of a command that calls s, and has the command say why it waits or splits a room.
 func (p program) locate(s *target) func(settings.Addresses) {
 	return func(a settings.Addresses) {
 		s.locate(a)
 		s.Waits = &client.Waits{Report: func(why string) { noteWait(p.Stderr, why) }}
+		s.OnParts = func(room string) {
+			fmt.Fprintf(p.Stderr, "weft: room %s is too large for one request to this node, so it is sent in parts, as edits: see docs/reference/export.md#a-large-room\n", printable(room))
+		}
 	}
 }
 

@@ -73,7 +73,14 @@ func documents(t *testing.T, dir string) map[string]any {
 // serveRooms serves the API for the rooms of one node.
 func serveRooms(t *testing.T, change ...func(*roomhttp.Config)) (*room.Manager, string) {
 	t.Helper()
-	rooms := room.NewManager(room.Config{Storage: new(store.Memory)})
+	return serveRoomsWith(t, room.Config{}, change...)
+}
+
+// serveRoomsWith is [serveRooms] with a configuration of the rooms.
+func serveRoomsWith(t *testing.T, config room.Config, change ...func(*roomhttp.Config)) (*room.Manager, string) {
+	t.Helper()
+	config.Storage = new(store.Memory)
+	rooms := room.NewManager(config)
 	t.Cleanup(func() {
 		if err := rooms.CloseAll(context.Background(), protocol.CloseNormal); err != nil {
 			t.Error(err)

@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/cmd/weft/internal/api"
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/room"
@@ -66,8 +67,11 @@ func (j *Job) Import(ctx context.Context, from Source, to Destination, o ImportO
 				return "", err
 			}
 		}
-		ctx, _ = driver.WithRepairs(ctx)
+		ctx, made := api.WithRepairs(ctx)
 		result, err := a.run(ctx)
+		if len(made.Items) > len(repairs.Items) { // a preview in parts does not find all
+			repairs = *made
+		}
 		if err == nil && repairs.Items != nil && (result == Created || result == Restored) {
 			j.reportMu.Lock()
 			defer j.reportMu.Unlock()
@@ -133,6 +137,9 @@ func (a *roomImport) document(ctx context.Context) (Result, error) {
 		case errors.Is(err, room.ErrDamaged):
 		case err != nil || is.Continues(a.wanted) || sameContent(is, a.wanted):
 			return Unchanged, err
+		case lacksParts(is, a.wanted):
+			result, _, err := Restore(ctx, a.to, a.id, room.Restore{Document: a.wanted, DryRun: a.DryRun})
+			return result, err
 		}
 	}
 	return a.conflict()
@@ -213,3 +220,10 @@ func (a *roomImport) verify(ctx context.Context) error {
 }
 
 func sameContent(is, file *room.Snapshot) bool { return string(room.Difference(is, file)) == "[]" }
+
+// lacksParts reports whether a room is what an interrupted import in parts leaves: it has nothing that its file lacks, and has
+// never had the rest.
+func lacksParts(is, file *room.Snapshot) bool {
+	_, n := document.CountedDifference(is, file)
+	return is.Timestamp() >= file.Timestamp() && n.Changed+n.Deleted == 0 && is.Len()+n.Created <= file.Len()
+}
