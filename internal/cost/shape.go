@@ -139,6 +139,9 @@ func OfDocument(text []byte) (d Document) {
 	return d
 }
 
+// TimestampBytes returns the length of the timestamps' text.
+func (d Document) TimestampBytes() int { return d.timestamps.Bytes }
+
 // The parts of a JSON value that is decoded into maps and lists take these bytes.
 const PerValue, PerName, PerObject = 72, 64, 340
 

@@ -92,7 +92,7 @@ func (d Document) Create() int {
 	const perTombstone, perStampedKey, perStamp = 260, 48, 16
 	keys, fields := max(d.State.Keys, d.timestamps.Keys), max(d.State.Fields, d.timestamps.Fields)
 	stored := d.State.Stored() + perKey*(keys-d.State.Keys) + perField*(fields-d.State.Fields) + d.other
-	// The stored text takes the place of the request's, and is longer only by the timestamps that that lacks.
+	// The stored text takes the place of the request's body, and is longer only by the timestamps that the body lacks.
 	readBack := d.Parse() + max(0, perStampedKey*keys+perStamp*fields-d.timestamps.Bytes)
 	return stored + max((1+logCopies)*(d.State.Bytes+d.timestamps.Bytes), perTombstone*keys, readBack)
 }

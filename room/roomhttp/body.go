@@ -78,7 +78,7 @@ func (b *bodies) read(x *exchange, upper int64) (text []byte, free func(), err e
 		err = &budget.TooLargeError{Limit: limit}
 	}
 	if err == nil {
-		x.holdBody(cap(sent))
+		cost.Hold(x.r.Context(), cap(sent))
 		err = x.reserve(len(sent) * 3 / 2) // if it is UTF-16
 	}
 	if err != nil {

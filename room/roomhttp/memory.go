@@ -49,10 +49,13 @@ func (x *exchange) hold(s *room.Snapshot) {
 	}
 }
 
-// holdBody notes the bytes that the request keeps of its body, in place of any earlier note.
-func (x *exchange) holdBody(bytes int) {
-	cost.Hold(x.r.Context(), bytes-x.heldBody)
-	x.heldBody = bytes
+// dropBody ends a part of the hold on a document's body, which is garbage once it is parsed. The rest stays as a margin for
+// what a new room goes on to take. Timestamps need none, since they take much text and little memory. So a room's export fits
+// where its state alone fits, or nearly.
+func (x *exchange) dropBody(text []byte) {
+	if len(text) > cost.Small && cost.Applies(x.r.Context()) {
+		cost.Hold(x.r.Context(), -min(len(text), 2*cost.OfDocument(text).TimestampBytes()))
+	}
 }
 
 // reserveDocument reserves the memory to parse a document that is to stay in memory.

@@ -92,8 +92,6 @@ type exchange struct {
 	timer  *time.Timer
 	body   []byte // set if the body was read before the operation began
 
-	heldBody int // bytes; see [exchange.holdBody]
-
 	untrack func() // lets the node stop without waiting for the response
 
 	dryRun     bool // the operation has been asked to change nothing

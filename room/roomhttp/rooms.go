@@ -137,7 +137,7 @@ func (a *api) createRoom(x *exchange) error {
 	}
 	var g room.Guard
 	g.Key, g.Body = x.idempotency(text)
-	x.holdBody(0) // the snapshot shares no memory with it
+	x.dropBody(text)
 	return a.create(x, x.room, snapshot, g, nil)
 }
 
