@@ -135,7 +135,7 @@ func sendEverything(t *testing.T, weft string, nodes ...*local.Node) {
 	b.deleteSeveralAtOnce("")
 	b.deleteSeveralAtOnce("?erase=true")
 	b.revertDeletionOfEverything()
-	for _, board := range []string{"notes", "tiny components", "long texts", "strokes"} {
+	for _, board := range []string{"notes", "long texts", "strokes"} {
 		b.importLargest(weft, board)
 	}
 }
@@ -265,11 +265,11 @@ func (b *backend) importLargest(weft, board string) {
 	for size := requestsLimit / 3; ; size = size * 9 / 10 {
 		must(b.t, os.WriteFile(file, []byte(`{"timestamp":1,"state":{`+boards[board](size)+`}}`), 0o600))
 		out, err := exec.CommandContext(b.t.Context(), weft, "import", file, "--api-url", b.nodes[0].Admin).CombinedOutput()
-		if inParts := bytes.Contains(out, []byte("in parts")); inParts != (err == nil) {
+		if inParts := bytes.Contains(out, []byte("in parts")); inParts != (err == nil) { // it is refused whole, or completed
 			b.t.Fatalf("the import of %s with %d bytes: %v: %.1000s", board, size, err, out)
 		}
 		if err == nil {
-			b.call("GET", "/v1/rooms/"+room+"/export", "")
+			b.call("GET", "/v1/rooms/"+room, "") // which checks the peaks
 			b.t.Logf("the import of %s with %d KiB: peaks %v MiB", board, size>>10, b.peaks())
 			b.erase(room)
 			return

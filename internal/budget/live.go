@@ -113,7 +113,15 @@ func (b *Budget) Spares(n int) bool { return b.shortfall(n, scarcePercent) == 0 
 
 // CouldSpare reports whether [Budget.Spares] would hold in an idle process, for a request that itself holds some bytes.
 func (b *Budget) CouldSpare(held, n int) bool {
-	return b == nil || b.idle()+int64(held)+min(int64(n), b.limit/4) <= b.limit/100*scarcePercent
+	return b == nil || int64(held)+min(int64(n), b.limit/4) <= b.MaxSpare()
+}
+
+// MaxSpare returns the bytes that an idle process can spare, or 0 if there is no limit.
+func (b *Budget) MaxSpare() int64 {
+	if b == nil {
+		return 0
+	}
+	return b.limit/100*scarcePercent - b.idle()
 }
 
 func (b *Budget) shortfall(n int, percent int64) int64 {

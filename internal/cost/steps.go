@@ -89,19 +89,26 @@ func (d Document) Parse() int {
 // Create returns what a new room takes for a snapshot that Weft has written, until that is stored. It includes two later
 // steps that are never refused: reading the stored snapshot back before the room leaves memory, and a deletion's tombstones.
 func (d Document) Create() int {
-	const perTombstone, perStampedKey, perStamp = 260, 48, 16
+	const perTombstone = 260
 	keys, fields := max(d.State.Keys, d.timestamps.Keys), max(d.State.Fields, d.timestamps.Fields)
 	stored := d.State.Stored() + perKey*(keys-d.State.Keys) + perField*(fields-d.State.Fields) + d.other
 	// The stored text takes the place of the request's body, and is longer only by the timestamps that the body lacks.
-	readBack := d.Parse() + max(0, perStampedKey*keys+perStamp*fields-d.timestamps.Bytes)
+	readBack := d.Parse() + d.missingTimestamps()
 	return stored + max((1+logCopies)*(d.State.Bytes+d.timestamps.Bytes), perTombstone*keys, readBack)
+}
+
+// missingTimestamps returns how much longer the text gets once every field has a timestamp.
+func (d Document) missingTimestamps() int {
+	const perStampedKey, perStamp = 48, 16
+	keys, fields := max(d.State.Keys, d.timestamps.Keys), max(d.State.Fields, d.timestamps.Fields)
+	return max(0, perStampedKey*keys+perStamp*fields-d.timestamps.Bytes)
 }
 
 // Reread returns what a room takes while its snapshot is read beside it, as an archive and a cluster's export do.
 // Unlike the other estimates it has no margin for long lists, since it must not exclude rooms that a node serves.
 func (d Document) Reread() int {
 	d.State.lists = 0
-	return d.State.Stored() + d.State.Bytes + d.timestamps.Bytes + d.Parse()
+	return d.State.Stored() + d.State.Bytes + d.timestamps.Bytes + d.missingTimestamps() + d.Parse()
 }
 
 // ParseAny is like [Document.Parse] for a snapshot from anywhere.

@@ -3,6 +3,7 @@ package driver
 import (
 	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 )
 
 // Footprint is the memory of some rooms, in bytes.
@@ -18,11 +19,16 @@ type Footprint struct {
 // indexBytesPerKey is what the indexes of a typical board take for each component.
 const indexBytesPerKey = 180
 
+// ExpectedIndexMemory estimates what a document's indexes take once it is edited.
+func ExpectedIndexMemory(d *document.Document) int {
+	return min(indexBytesPerKey*d.Len(), d.Memory()/2)
+}
+
 // FootprintOf estimates the memory of a room.
 func FootprintOf(s *engine.State) Footprint {
 	documents, presence := s.Memory()
 	d := engine.DocumentOf(s)
-	indexes := min(indexBytesPerKey*d.Len(), d.Memory()/2)
+	indexes := ExpectedIndexMemory(d)
 	return Footprint{documents, presence, max(0, indexes-d.IndexMemory()), max(0, d.IndexMemory()-indexes)}
 }
 

@@ -26,17 +26,32 @@ func (o *operation) mayLackMemory() bool {
 
 // beginClaim is [cost.Begin] for a request.
 func (a *api) beginClaim(x *exchange) (_ context.Context, end func()) {
-	const partitionBytes = 12 << 20 // what a cluster's node keeps even when it is idle
 	ctx, end := cost.Begin(x.r.Context(), a.config.Budget, func() int {
 		if x.target == "" || x.target == x.room {
 			return a.driven.Resident(x.room)
 		}
 		return a.driven.Resident(x.room) + a.driven.Resident(x.target)
 	})
-	if a.driven.Peers != nil {
-		cost.Hold(ctx, int(min(partitionBytes, a.config.Budget.Limit()/8)))
-	}
+	cost.Hold(ctx, int(a.partitionBytes()))
 	return ctx, end
+}
+
+// partitionBytes returns what a cluster's node keeps even when it is idle.
+func (a *api) partitionBytes() int64 {
+	if a.driven.Peers == nil {
+		return 0
+	}
+	return min(12<<20, a.config.Budget.Limit()/8)
+}
+
+// maxRoomMemory returns the value of [apiv1.MaxRoomMemory] for a memory limit, which may be that of a room's owner.
+func (a *api) maxRoomMemory(limit int64) int64 {
+	// A room that is any larger leaves no memory for its last parts.
+	resident := (budget.New(limit).MaxSpare() - a.partitionBytes()) * 9 / 10
+	if _, err := a.config.Host.History(); err != nil && a.driven.Cluster == nil {
+		limit += limit / 3 // a data folder is read only while the room is not in memory
+	}
+	return min(limit, 3*resident)
 }
 
 // reserve is [cost.Reserve] for a step that holds nothing but the body.
@@ -137,10 +152,7 @@ func (a *api) fits(x *exchange, held, size int) error {
 func (a *api) memoryProblem(err error) *Problem {
 	if never, ok := errors.AsType[*budget.TooLargeError](err); ok {
 		p := problem(http.StatusRequestEntityTooLarge, "%s: raise %s, or ask for less at once; nothing has changed", never.Error(), a.spell(setting.MemoryLimit))
-		p.maxRoomMemory = never.Limit
-		if _, err := a.config.Host.History(); err != nil && a.driven.Cluster == nil { // a data folder is read only while the room is not in memory
-			p.maxRoomMemory += never.Limit / 3
-		}
+		p.maxRoomMemory = a.maxRoomMemory(never.Limit)
 		return p
 	}
 	if !errors.Is(err, budget.ErrShort) {

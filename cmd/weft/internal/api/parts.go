@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/cost"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/rules"
@@ -28,7 +29,8 @@ func partLimit(err error, s *room.Snapshot) (bytes int, ok bool) {
 	if !ok || p.maxRoomMemory == 0 || s == nil {
 		return 0, false
 	}
-	if document.Open(s).ResidentMemory() > p.maxRoomMemory/3 {
+	d := document.Open(s)
+	if d.ResidentMemory()+driver.ExpectedIndexMemory(d) > p.maxRoomMemory/3 {
 		return 0, false
 	}
 	return p.maxRoomMemory / partShare, cost.OfDocument(document.AppendJSON(nil, s)).Reread() <= p.maxRoomMemory

@@ -21,9 +21,9 @@ import (
 	"github.com/weftsync/weft/room/rulesfile"
 )
 
-// smallNode serves the API with so little memory that one request may have 2 MiB. rules may be nil.
+// smallNode serves the API with so little memory that one request may have 4 MiB. rules may be nil.
 func smallNode(t *testing.T, rules *room.Rules) (url string) {
-	_, url = serveRoomsWith(t, room.Config{Rules: rules}, func(c *roomhttp.Config) { c.Budget = budget.New(8 << 20) })
+	_, url = serveRoomsWith(t, room.Config{Rules: rules}, func(c *roomhttp.Config) { c.Budget = budget.New(16 << 20) })
 	return url
 }
 
@@ -62,14 +62,14 @@ func wantBoard(t *testing.T, url, file string) {
 	}
 }
 
-var longText = `"text":"` + strings.Repeat("x", 22<<10) + `"`
+var longText = `"text":"` + strings.Repeat("x", 34<<10) + `"`
 
 func TestImportOfARoomThatFitsIntoNoRequest(t *testing.T) {
 	t.Parallel()
 	for name, file := range map[string]string{
-		"notes":   largeBoard(t, 3000, `"position":[1,2],"size":[200,200],"rank":"a0","parentId":null`),
+		"notes":   largeBoard(t, 3500, `"position":[1,2],"size":[200,200],"rank":"a0","parentId":null,"text":"`+strings.Repeat("x", 250)+`"`),
 		"texts":   largeBoard(t, 100, longText),
-		"strokes": largeBoard(t, 300, `"points":[`+strings.Repeat("1234.5678,", 500)+`0]`),
+		"strokes": largeBoard(t, 450, `"points":[`+strings.Repeat("1234.5678,", 500)+`0]`),
 	} {
 		t.Run(name, func(t *testing.T) {
 			url := smallNode(t, nil)
@@ -137,6 +137,6 @@ func TestImportInPartsObeysTheRules(t *testing.T) {
 func TestRoomThatTheNodeCannotHoldIsNotBegun(t *testing.T) {
 	t.Parallel()
 	url := smallNode(t, nil)
-	contains(t, importing(t, url, 1, "import", largeBoard(t, 200, longText)), "memory limit of 8 MiB")
+	contains(t, importing(t, url, 1, "import", largeBoard(t, 200, longText)), "memory limit of 16 MiB")
 	asks(t, url, 1, "room", "board")
 }
