@@ -66,10 +66,10 @@ func board(t *testing.T, keys int) *room.Snapshot {
 func TestExportWithTimestampsFitsIntoOneRequest(t *testing.T) {
 	x := start(t, func(c *Config) { c.Budget = budget.New(32 << 20) })
 	var state, timestamps []string
-	for i := range 9500 {
+	for i := range 12_400 {
 		state = append(state, fmt.Sprintf(`"%036d/block":{"_exists":true,"position":[1,2],"size":[200,200],"rotateZ":0,"rank":"a0","parentId":null}`, i))
 		timestamps = append(timestamps, fmt.Sprintf(`"%036d/block":{"_exists":%[2]d,"position":%[2]d,"size":%[2]d,"rotateZ":%[2]d,"rank":%[2]d,"parentId":%[2]d}`, i, int64(18e13)))
 	}
 	export := `{"timestamp":180000000000000,"state":{` + strings.Join(state, ",") + `},"timestamps":{` + strings.Join(timestamps, ",") + `}}`
-	x.do("PUT", "/v1/rooms/r", export).is(http.StatusCreated, `{"id":"r","timestamp":"*","keys":9500,"bytes":"*","sessions":0,"lastChange":"*","owner":"n1"}`)
+	x.do("PUT", "/v1/rooms/r", export).is(http.StatusCreated, `{"id":"r","timestamp":"*","keys":12400,"bytes":"*","sessions":0,"lastChange":"*","owner":"n1"}`)
 }
