@@ -4,16 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/hookqueue"
+	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/webhook"
 )
 
 var oneField = room.Write{Patches: []byte(`[{"n/Note":{"x":1}}]`)}
@@ -119,4 +124,47 @@ func TestHealthNamesWebhooksThatFillRedis(t *testing.T) {
 			return strings.Contains(f.Cause, "undelivered webhooks, which take 10") && len(f.Advice) == 1
 		})
 	})
+}
+
+func TestParkedWebhooksGiveWayToEdits(t *testing.T) {
+	s, ctx := newTestBackends(t), t.Context()
+	app := &application{Server: httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))}
+	t.Cleanup(app.Close)
+	n := s.node("a", func(c *Config) { c.Webhooks = app.sender(t) })
+	visit(t, n, "other", "user").drawn("k/N")
+	queue, endpoint := n.webhookQueue(replog.PartitionOf("board")), (&webhook.Endpoint{URL: app.URL}).Name()
+	park := func(sequence int, state webhook.State, next time.Time) {
+		event := webhook.Event{Room: "board", Notice: room.Notice{Kind: room.DocumentChanged, Sequence: int64(sequence)}}
+		check(t, queue.Park(ctx, endpoint, webhook.Parked{Event: event, State: state, Tries: 3, Next: next}))
+	}
+	count := func(state webhook.State) int {
+		_, all, err := queue.Parked(ctx, endpoint, state, 1)
+		check(t, err)
+		return all
+	}
+	// failOnce makes the owner retry an event, and park it again.
+	failOnce := func() {
+		park(1000, webhook.Waiting, time.Now())
+		check(t, queue.Wake(ctx))
+		poll.Until(t, "the retry", func() bool {
+			due, err := s.redis.ZCount(ctx, backendKeys.Hooks(replog.PartitionOf("board"), "waiting", endpoint), "0", fmt.Sprint(time.Now().UnixMilli())).Result()
+			return err == nil && due == 0
+		})
+	}
+	const failed = 300
+	for i := range failed {
+		park(i, webhook.Failed, time.Now().Add(time.Hour))
+	}
+
+	s.fill(n, 65)
+	failOnce()
+	if got := count(webhook.Failed); got != failed {
+		t.Fatalf("%d of %d failed events are left in a Redis with space", got, failed)
+	}
+	s.makeScarce(n)
+	failOnce()
+	poll.Until(t, "the oldest events to be dropped", func() bool { return count(webhook.Failed) < failed })
+	if count(webhook.Waiting) == 0 {
+		t.Error("the newest event was dropped")
+	}
 }

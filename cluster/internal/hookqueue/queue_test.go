@@ -85,6 +85,7 @@ func TestQueue(t *testing.T) {
 	t.Run("Refused", func(t *testing.T) { testRefused(t, newOwned(t, db)) })
 	t.Run("Full", func(t *testing.T) { testFull(t, newOwned(t, db)) })
 	t.Run("Bytes", func(t *testing.T) { testBytes(t, newOwned(t, db)) })
+	t.Run("TrimParked", func(t *testing.T) { testTrimParked(t, newOwned(t, db)) })
 }
 
 // After a takeover, some of the new owner's events are already queued.
@@ -207,6 +208,30 @@ func testBytes(t *testing.T, o *owned) {
 	dropped, err := w.Flush(t.Context(), o.fence, 0, limit)
 	if got := o.all(t); err != nil || len(got) < 20 || len(got) > 34 || dropped != 500-len(got) {
 		t.Errorf("%d were dropped, and %d of 3 KB are left in %d bytes: %v", dropped, len(got), limit, err)
+	}
+}
+
+func testTrimParked(t *testing.T, o *owned) {
+	ctx, now := t.Context(), time.Now()
+	if _, err := o.Serve(ctx, []string{"a", "b"}); err != nil {
+		t.Fatal(err)
+	}
+	var p webhook.Parked
+	for n, state := range []webhook.State{webhook.Failed, webhook.Failed, webhook.Waiting, webhook.Waiting, webhook.Waiting} {
+		p = webhook.Parked{Event: of("r", int64(n)), State: state, Next: now.Add(time.Duration(-n) * time.Hour), Error: strings.Repeat("e", 10_000)}
+		if err := o.Park(ctx, "a", p); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// Each of the two endpoints has space for ten events, and then for two.
+	for _, step := range []struct{ bytes, dropped int }{{220_000, 0}, {50_000, 3}, {50_000, 0}} {
+		if dropped, err := o.TrimParked(ctx, "a", p, int64(step.bytes)); dropped != step.dropped || err != nil {
+			t.Fatalf("within %d bytes, %d were dropped, want %d: %v", step.bytes, dropped, step.dropped, err)
+		}
+	}
+	left, _, err := o.Parked(ctx, "a", webhook.Waiting, 10)
+	if err != nil || len(left) != 2 || left[0].Event.Sequence != 4 || left[1].Event.Sequence != 3 {
+		t.Errorf("%d are left, want the two newest: %v", len(left), err)
 	}
 }
 

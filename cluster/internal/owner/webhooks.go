@@ -57,7 +57,25 @@ func (h *hooks) start() {
 		return
 	}
 	h.tasks.Go(h.write)
-	h.tasks.Go(func() { h.config.Webhooks.Deliver(h.ctx, h.queue, h.sent) })
+	h.tasks.Go(func() { h.config.Webhooks.Deliver(h.ctx, boundedQueue{h.queue, h}, h.sent) })
+}
+
+// boundedQueue is the queue as the sender sees it.
+type boundedQueue struct {
+	*hookqueue.Queue
+	hooks *hooks
+}
+
+// Park keeps the parked events within half of the queue's limit, once Redis has no space to spare.
+func (q boundedQueue) Park(ctx context.Context, endpoint string, p webhook.Parked) error {
+	h := q.hooks
+	err := q.Queue.Park(ctx, endpoint, p)
+	if err != nil || p.State == webhook.Settled || !h.env.Headroom.Of(ctx, h.number).StaysScarce() {
+		return err
+	}
+	dropped, err := q.TrimParked(ctx, endpoint, p, h.maxBytes(ctx)/2)
+	h.reportDropped(dropped)
+	return err
 }
 
 // write flushes buffered events until the partition ends.
@@ -80,13 +98,17 @@ func (h *hooks) flush(ctx context.Context) bool {
 		return true
 	}
 	dropped, err := h.writer.Flush(ctx, h.fenceOf(), redisx.DurableAfter, h.maxBytes(ctx))
+	h.reportDropped(dropped)
+	h.refused(err)
+	flow.Wake(h.sent)
+	return err == nil || redisx.IsFull(err)
+}
+
+func (h *hooks) reportDropped(dropped int) {
 	if dropped > 0 {
 		h.config.Webhooks.Dropped(int64(dropped))
 		h.env.Log.Error("the oldest webhooks are dropped: an endpoint has not accepted them and the queue is full", "partition", h.number, "dropped", dropped)
 	}
-	h.refused(err)
-	flow.Wake(h.sent)
-	return err == nil || redisx.IsFull(err)
 }
 
 // maxBytes returns the queue's limit in bytes. The limit shrinks as Redis runs out of memory, so that
