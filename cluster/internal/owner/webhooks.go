@@ -115,12 +115,16 @@ func (h *hooks) reportDropped(dropped int) {
 // edits never wait for an application that is not accepting events.
 func (h *hooks) maxBytes(ctx context.Context) int64 {
 	redis := h.env.Headroom.Of(ctx, h.number)
+	return webhookQueueLimit(redis.MaxMemory(), redis.StaysScarce())
+}
+
+func webhookQueueLimit(maxMemory int64, scarce bool) int64 {
 	maxSize := int64(maxWebhookQueueBytes)
-	if all := redis.MaxMemory(); all > 0 {
-		maxSize = min(maxSize, all/64)
+	if maxMemory > 0 {
+		maxSize = min(maxSize, maxMemory/64)
 	}
-	if redis.StaysScarce() {
-		maxSize /= 16
+	if scarce { // the events of all partitions must fit into what is left until Redis is full
+		maxSize /= 128
 	}
 	return maxSize
 }
