@@ -108,8 +108,12 @@ func TestRecoveryFromTheLossOfRedisAndPostgres(t *testing.T) {
 		c.awaitArchived(room, "after")
 		c.awaitNote(room, "after")
 	}
-	if out, _ := backupNode.shell("weft doctor --config etc/weft/weft.yaml").CombinedOutput(); !strings.Contains(string(out), "went back in time") {
-		t.Errorf("the doctor does not say that the archive went back:\n%s", out)
+	// One node records the rollback in the archive, and the others read it there at their next poll.
+	for _, m := range c.nodes {
+		poll.Until(t, "the doctor to report both losses", func() bool {
+			out, _ := m.shell("weft doctor --config etc/weft/weft.yaml").CombinedOutput() // it exits with 1 on warnings
+			return strings.Contains(string(out), "went back in time") && strings.Contains(string(out), "Redis lost its data")
+		})
 	}
 	backupNode.follow(steps[5])
 	backupNode.start("weft-backup")
