@@ -115,7 +115,7 @@ func (h *Headroom) FilledByWebhooks() []string {
 		if s.max == 0 || s.used <= s.freeLocked() || s.usage.Webhooks <= s.max/notablePart {
 			return ""
 		}
-		return fmt.Sprintf("is filling with undelivered webhooks, which take %s of its %s: repair the endpoint that `weft webhooks` shows as failing, or remove it",
+		return fmt.Sprintf("is filling with undelivered webhooks, which take %s of its %s: repair the endpoint that `weft webhooks list` shows as failing, or remove it",
 			shorttext.Bytes(s.usage.Webhooks), shorttext.Bytes(s.max))
 	})
 }
