@@ -145,6 +145,7 @@ func TestBadSettings(t *testing.T) {
 		{name: "twice", args: []string{"serve"}, yaml: "dev: true\ndev: false\n", want: []string{"line 2: dev appears twice"}},
 		{name: "no value", args: []string{"serve"}, yaml: "listen:\n", want: []string{"line 1: listen must have a plain value"}},
 		{name: "map for a value", args: []string{"serve"}, yaml: "listen: {port: 1}\n", want: []string{"listen must have a plain value"}},
+		{name: "map for a file's text", args: []string{"serve"}, yaml: "rules:\n  extends: woven-canvas\n", want: []string{"line 1: rules must be a text: write `rules: |`"}},
 		{name: "list for a value", args: []string{"serve"}, yaml: "listen: [a]\n", want: []string{"listen must have a plain value"}},
 		{name: "list in a list", args: []string{"serve"}, yaml: "allowed-origins: [[a]]\n", want: []string{"allowed-origins must have a plain value"}},
 		{name: "no mapping", args: []string{"serve"}, yaml: "- dev\n", want: []string{"not a YAML mapping"}},

@@ -108,6 +108,7 @@ func TestFileErrorsNameTheirPosition(t *testing.T) {
 		{"config", "pprof: true\ndata-dir: \"C:\\data\"\nstore: file", `line 2, at data-dir: a value with a \ needs single quotes`, cli.ExitSetting},
 		{"config", "allowed-origins:\n  -\n", "line 1: allowed-origins must have a plain value", cli.ExitSetting},
 		{"config", "admin-known-hosts: a.example b.example", "separate items with commas", cli.ExitOK},
+		{"config", "rules: {}", "rules: the rules are empty or have no effect", cli.ExitOK},
 		{"config", "listen: a: b", "line 1, at listen: mapping values", cli.ExitSetting},
 		{"config", "pprof: true\n# Caf\xe9 x\n", "line 2, column 6 (byte 17): this is not UTF-8 text", cli.ExitSetting},
 		{"config", "data-dir: './data '", "data-dir: the value has quotes, spaces or a line end", cli.ExitOK},

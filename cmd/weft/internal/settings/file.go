@@ -65,6 +65,8 @@ func readFile(path string, known Table) (map[string]fileValue, []error) {
 		text, ok := s.fileText(f.Value)
 		if _, twice := values[name]; twice {
 			problems = append(problems, fmt.Errorf("line %d: %s appears twice", f.Line, name))
+		} else if !ok && s.Kind.isFile {
+			problems = append(problems, fmt.Errorf("line %d: %s must be a text: write `%[2]s: |`, and indent its lines below that", f.Line, name))
 		} else if !ok {
 			problems = append(problems, fmt.Errorf("line %d: %s must have a plain value", f.Line, name))
 		} else {
@@ -85,6 +87,9 @@ func (s *Setting) fileText(value *yaml.Node) (text string, ok bool) {
 	if items, ok := yamlfile.Texts(value); ok && s.Kind.isList {
 		// A list of only empty items is a template's mistake, and an empty list may allow everything.
 		return strings.Join(items, ","), len(items) > 0 || len(value.Content) == 0
+	}
+	if s.Kind.isFile && value.Kind == yaml.MappingNode && len(value.Content) == 0 {
+		return "{}", true // what the refusal of empty rules tells people to write
 	}
 	return yamlfile.Text(value)
 }

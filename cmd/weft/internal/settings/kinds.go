@@ -23,6 +23,7 @@ type Kind struct {
 	metavar  string // placeholder for the value in the help text
 	isSwitch bool   // needs no value on the command line
 	isList   bool   // may be a list in YAML
+	isFile   bool   // the text of a YAML file
 	repeats  bool   // its flag may be repeated
 	plain    bool   // not a YAML string, so written without quotes
 	trims    bool   // ignores whitespace and quotes around the value
@@ -43,7 +44,7 @@ func Text(p *string, metavar string) Kind {
 // FileContent is the text of a file, for the inline variant of a setting whose name ends in -file. It is parsed where
 // that file is: see [Server.readFiles].
 func FileContent(metavar string) Kind {
-	return Kind{metavar: metavar, trims: true, set: func(string) error { return nil }}
+	return Kind{metavar: metavar, isFile: true, trims: true, set: func(string) error { return nil }}
 }
 
 // NonEmpty is a non-empty string.
