@@ -17,7 +17,7 @@ func (c Config) archive(ctx context.Context) []Finding {
 	began := time.Now()
 	name, err := c.Archive(ctx)
 	if err != nil {
-		return []Finding{{Check: "archive", Level: Error, Text: err.Error(), Todo: "until that is repaired, only the rooms in use work"}}
+		return []Finding{{Check: "archive", Level: Error, Text: err.Error(), Todo: "on a node that gets this error, only the rooms in use work"}}
 	}
 	took := time.Since(began)
 	return []Finding{{

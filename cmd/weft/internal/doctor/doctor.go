@@ -5,6 +5,7 @@ package doctor
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -88,8 +89,18 @@ func Run(ctx context.Context, c Config) (all []Finding) {
 	for _, list := range found {
 		all = append(all, list...)
 	}
-	made, left := split(all)
+	made, left := split(withoutEchoes(all))
 	return append(made, left...)
+}
+
+// withoutEchoes removes the findings that only quote the error of the check of Redis, so that an outage is named once.
+func withoutEchoes(all []Finding) []Finding {
+	n := slices.IndexFunc(all, func(f Finding) bool { return f.Check == "redis" && f.Level == Error && f.Todo != "" })
+	if n < 0 {
+		return all
+	}
+	quote := ": " + all[n].Todo
+	return slices.DeleteFunc(all, func(f Finding) bool { return strings.HasSuffix(f.Todo, quote) })
 }
 
 // split separates the findings of checks that were made from those of skipped ones. Neither list is nil.

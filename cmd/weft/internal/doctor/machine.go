@@ -51,7 +51,7 @@ func (c Config) server(ctx context.Context) (all []Finding) {
 	case ready:
 		all = append(all, Finding{Check: "server", Text: "the server is ready"})
 	default:
-		all = append(all, Finding{Check: "server", Level: Error, Text: "the server is not ready", Todo: "see the findings below and the server's log"})
+		all = append(all, Finding{Check: "server", Level: Error, Text: "the server is not ready", Todo: "see the other findings and the server's log"})
 	}
 	for _, note := range notes {
 		level := Warning
