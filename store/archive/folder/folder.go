@@ -82,7 +82,7 @@ func (b *Backend) withRoot(ctx context.Context, do func(*os.Root) error) error {
 	}
 	root, err := os.OpenRoot(b.dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: the folder %s does not exist: check the path and its volume, or run `weft archive init` to start a new archive",
+		return fmt.Errorf("%w: the folder %s does not exist: check the path and its volume, restore a backup there, or run `weft archive init` to start a new archive",
 			archive.ErrUnfit, b.dir)
 	}
 	if err == nil {

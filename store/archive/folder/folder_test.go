@@ -50,7 +50,7 @@ func TestMissingFolderIsNotEmpty(t *testing.T) {
 	_, put := b.Put(t.Context(), "a/b", nil, "")
 	_, list := b.List(t.Context(), "a/", "", 1)
 	for _, err := range []error{open, get, put, list, b.Delete(t.Context(), "a")} {
-		if !errors.Is(err, archive.ErrUnfit) || errors.Is(err, archive.ErrNotFound) || !strings.Contains(err.Error(), "weft archive init") {
+		if !errors.Is(err, archive.ErrUnfit) || errors.Is(err, archive.ErrNotFound) || !strings.Contains(err.Error(), "restore a backup there, or run `weft archive init`") {
 			t.Errorf("got %v", err)
 		}
 	}

@@ -148,7 +148,7 @@ func (b *Backend) findTable(ctx context.Context) error {
 }
 
 var errNoTable = fmt.Errorf("%w: the table weft_objects does not exist: check the database and search_path in the URL, "+
-	"or run `weft archive init` to start a new archive", archive.ErrUnfit)
+	"restore a backup there, or run `weft archive init` to start a new archive", archive.ErrUnfit)
 
 // explain says what to do about an error, which may be nil.
 func (b *Backend) explain(err error) error {

@@ -150,7 +150,7 @@ func TestPostgres(t *testing.T) {
 		fresh(t, url)
 		must(t, server.Exec(t.Context(), "CREATE SCHEMA other"))
 		_, err := try(t, Open, url+"&search_path=other")
-		wantError(t, err, "weft archive init", true)
+		wantError(t, err, "restore a backup there, or run `weft archive init`", true)
 		_, err = try(t, Create, url+"&search_path=other")
 		must(t, err)
 	})
