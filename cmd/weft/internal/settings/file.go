@@ -63,13 +63,14 @@ func readFile(path string, known Table) (map[string]fileValue, []error) {
 			continue
 		}
 		text, ok := s.fileText(f.Value)
-		if _, twice := values[name]; twice {
+		switch _, twice := values[name]; {
+		case twice:
 			problems = append(problems, fmt.Errorf("line %d: %s appears twice", f.Line, name))
-		} else if !ok && s.Kind.isFile {
+		case !ok && s.Kind.isFile:
 			problems = append(problems, fmt.Errorf("line %d: %s must be a text: write `%[2]s: |`, and indent its lines below that", f.Line, name))
-		} else if !ok {
+		case !ok:
 			problems = append(problems, fmt.Errorf("line %d: %s must have a plain value", f.Line, name))
-		} else {
+		default:
 			values[name] = fileValue{text, fmt.Sprintf("%s, line %d", path, f.Line)}
 		}
 	}
