@@ -57,7 +57,7 @@ func (n *Node) Stats() Stats {
 		Stats: room.Stats{
 			Rooms: s.owner.Rooms.Sum(), Sessions: i.edge.Sessions(),
 			Received: s.edge.Received.Load(), Deliveries: s.edge.Deliveries.Load(), Violations: s.edge.Violations.Load(), Slow: s.edge.Slow.Load(), Panics: s.owner.Panics.Load(),
-			Loads: s.owner.Loads.Load(), LoadFailures: s.owner.LoadFailures.Load(),
+			StaleEdits: s.owner.StaleEdits.Load(), Loads: s.owner.Loads.Load(), LoadFailures: s.owner.LoadFailures.Load(),
 			Saves: s.owner.Saves.Load(), SaveFailures: s.owner.SaveFailures.Load(), SaveTime: time.Duration(s.owner.SaveTime.Load()),
 			OldestChange: i.oldestChange(), Unsaved: i.archiver.Unsaved(),
 		},

@@ -255,6 +255,9 @@ func (r *Room) tryApply(e *engine.Event) (effects []output.Effect, err error) {
 	if author, found := engine.Violations(r.state); found != nil {
 		driver.NoteViolations(r.manager.config.Rules, r.manager.config.Journal, r.id, author, found)
 	}
+	if engine.Stale(r.state) {
+		r.manager.stats.staleEdits.Add(1)
+	}
 	r.updateFootprint()
 	r.logNotices() // before any client sees the event
 	return effects, nil

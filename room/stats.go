@@ -10,8 +10,8 @@ import (
 // stats counts what a manager's rooms do.
 type stats struct {
 	driver.Traffic
-	sessions, panics, loads, loadFailures, saves, saveFailures, saveNanos atomic.Int64
-	changeBytes                                                           atomic.Int64 // of the changes that wait for an archive
+	sessions, panics, staleEdits, loads, loadFailures, saves, saveFailures, saveNanos atomic.Int64
+	changeBytes                                                                       atomic.Int64 // of the changes that wait for an archive
 }
 
 // Stats holds a manager's current gauges and its totals since it started.
@@ -23,6 +23,7 @@ type Stats struct {
 	// Violations counts malformed messages, Slow counts sessions closed while waiting for a diff,
 	// and Panics counts messages that made the engine panic. Each of these ended a session.
 	Violations, Slow, Panics int64
+	StaleEdits               int64 // edits whose conditions have failed, and which their pages merge and send again
 	Loads, LoadFailures      int64
 	Saves, SaveFailures      int64
 	SaveTime                 time.Duration // total for all successful saves
@@ -55,7 +56,7 @@ func (m *Manager) Stats() Stats {
 	out := Stats{
 		Sessions: s.sessions.Load(), Received: s.Received.Load(), Deliveries: s.Deliveries.Load(),
 		Violations: s.Violations.Load(), Slow: s.Slow.Load(), Panics: s.panics.Load(),
-		Loads: s.loads.Load(), LoadFailures: s.loadFailures.Load(),
+		StaleEdits: s.staleEdits.Load(), Loads: s.loads.Load(), LoadFailures: s.loadFailures.Load(),
 		Saves: s.saves.Load(), SaveFailures: s.saveFailures.Load(), SaveTime: time.Duration(s.saveNanos.Load()),
 	}
 	if err := m.loadErr.Load(); err != nil {

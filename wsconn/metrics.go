@@ -176,6 +176,7 @@ var roomMetrics = []struct {
 	{desc("weft_room_messages_total", "Patches and reconnects handled by rooms."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Received) }},
 	{desc("weft_room_deliveries_total", "Messages handed to sockets by rooms."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Deliveries) }},
 	{desc("weft_room_violations_total", "Malformed messages; each sender was disconnected."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Violations) }},
+	{desc("weft_room_stale_edits_total", "Edits that built on a value which had changed; their pages merge them and send them again."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.StaleEdits) }},
 	{desc("weft_room_slow_sessions_total", "Sessions closed because too much waited behind a large diff."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Slow) }},
 	{desc("weft_room_panics_total", "Messages that made the room's engine panic; each sender was disconnected."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Panics) }},
 	{desc("weft_room_loads_total", "Rooms loaded."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Loads) }},

@@ -29,7 +29,8 @@
 //     If the result is over a limit, it is rolled back.
 //  3. Answer. A backend gets an [request.Answer]. A client gets an ack, or after a reconnect the changes that it has missed.
 //     Then it gets a correction with the room's state of the parts that were left out (correction.go).
-//     The browser module learns the same from its ack (module.go). Under roles, the author of a new entity gets a mark (marks.go).
+//     The browser module learns the same from its ack (module.go), and its edit may have conditions (condition.go).
+//     Under roles, the author of a new entity gets a mark (marks.go).
 //
 // Only creating, deleting and erasing a room bypass these steps (lifecycle.go).
 //

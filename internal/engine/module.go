@@ -43,7 +43,8 @@ func (x *session) sendSessionInfo() {
 		Erased       int64  `json:"erased,omitempty"`
 		ReceiptsFrom int64  `json:"receiptsFrom,omitempty"`
 		Timed        bool   `json:"timed,omitempty"`
-	}{"session", writes, role, x.subject, record.Erased, meta.ReceiptsFrom(record.Receipts), x.measure != nil})
+		Conditions   bool   `json:"conditions,omitempty"`
+	}{"session", writes, role, x.subject, record.Erased, meta.ReceiptsFrom(record.Receipts), x.measure != nil, !l.old.LacksConditions()})
 	x.send(wire.Seal(append(wire.Begin(len(text)), text...)))
 }
 
@@ -75,8 +76,15 @@ func (x *session) receiveFromModule(w *write) {
 	receipt, repeated := x.receiptFor(w.ID)
 	var refused []rules.Violation
 	rewritten := len(w.Correct.Patches) > 0 || w.Refused != nil // by the client's node
+	conditions, changed := conditionsHold, [][]byte(nil)
+	if !repeated && !w.ReadOnly {
+		conditions, changed = x.checkConditions(w.Message)
+	}
 	switch {
-	case repeated, patch.AnswersResync(w.Message):
+	case repeated, conditions == conditionsFail, patch.AnswersResync(w.Message):
+		w.Document, w.Correct = wire.List{}, wire.List{}
+	case conditions == conditionsTooLarge:
+		refused = refuseAll("limit", "the edit builds on too much stored text; change fewer entities at once", &w.Document, &w.Correct)
 		w.Document, w.Correct = wire.List{}, wire.List{}
 	case w.ReadOnly:
 		refused = refuseAll("readonly", "", &w.Document, &w.Correct)
@@ -90,6 +98,10 @@ func (x *session) receiveFromModule(w *write) {
 			return
 		}
 		refused = refuseAll("limit", w.refusal.Reason, &w.Document)
+	}
+	if conditions == conditionsFail {
+		x.answerStale(w.ID, changed, receipt.Tab)
+		return
 	}
 	if w.violations != nil && !s.limits.rules.Report {
 		refused = append(refused, w.violations...)

@@ -35,6 +35,7 @@ type State struct {
 	violations []rules.Violation
 	violator   string
 	merged     bool            // the event was the answer to a resync
+	stale      bool            // the event was an edit whose conditions have failed
 	assigned   map[string]bool // the entities that have got an author, if clients need marks
 
 	// These are reused for each message, to save allocations and stack.
@@ -93,7 +94,7 @@ func (s *State) apply(e *Event) []output.Effect {
 // begin resets the state that belongs to one event. x is the event's session, or nil.
 func (s *State) begin(e *Event, x *session) {
 	s.out.Begin()
-	s.violations, s.limits, s.now, s.merged, s.assigned = nil, e.Limits, e.Now, false, nil
+	s.violations, s.limits, s.now, s.merged, s.stale, s.assigned = nil, e.Limits, e.Now, false, false, nil
 	if s.limits == nil {
 		s.limits = &s.defaults
 	}

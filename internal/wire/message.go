@@ -36,6 +36,15 @@ type Message struct {
 	Module bool
 	// Refused says why something was removed from a message of that module, as JSON. Like Correct, only Weft adds it.
 	Refused []byte
+	// Expect has the values on which an edit of that module builds, as one patch. Its Raw is that patch, and no list.
+	Expect List
+	// After is the messageId of the edit that must precede such an edit, as JSON, or nil.
+	After []byte
+}
+
+// IsConditional reports whether the message is a patch with conditions.
+func (m *Message) IsConditional() bool {
+	return m.Kind == Patch && (m.Expect.Raw != nil || m.After != nil)
 }
 
 // HasPatches reports whether the message changes anything.

@@ -62,7 +62,8 @@ func (p *Parser) Parse(data []byte) (*Message, error) {
 	m.Document.reset()
 	m.Presence.reset()
 	m.Correct.reset()
-	m.CorrectAll, m.Module, m.Refused = false, false, nil
+	m.Expect.reset()
+	m.CorrectAll, m.Module, m.Refused, m.After = false, false, nil, nil
 	p.violation = nil
 	p.member, p.key = "", nil
 
@@ -108,6 +109,8 @@ var members = map[string]*memberOf{
 	`"messageId"`:        {"messageId", (*Parser).readID, [...]bool{Patch: true, AuthRefresh: false}},
 	`"documentPatches"`:  {"documentPatches", (*Parser).readDocument, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"ephemeralPatches"`: {"ephemeralPatches", (*Parser).readPresence, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
+	`"expect"`:           {"expect", (*Parser).readExpect, [...]bool{Patch: true, AuthRefresh: false}},
+	`"after"`:            {"after", (*Parser).readAfter, [...]bool{Patch: true, AuthRefresh: false}},
 	`"weft:tell"`:        {"weft:tell", (*Parser).readCorrect, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"weft:tellAll"`:     {"weft:tellAll", (*Parser).readCorrectAll, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"weft:refused"`:     {"weft:refused", (*Parser).readRefused, [...]bool{Patch: true, AuthRefresh: false}},
@@ -122,7 +125,7 @@ const versionMember = "protocolVersion"
 // memberViolations holds what is wrong with each member, as of its last appearance.
 type memberViolations struct {
 	n    int
-	list [8]struct {
+	list [9]struct {
 		member    *memberOf
 		violation *Violation
 	}
@@ -277,11 +280,14 @@ func (p *Parser) readType(m *Message) error {
 	return nil
 }
 
-func (p *Parser) readID(m *Message) (err error) {
+func (p *Parser) readID(m *Message) error    { return p.messageID(&m.ID) }
+func (p *Parser) readAfter(m *Message) error { return p.messageID(&m.After) }
+
+func (p *Parser) messageID(id *[]byte) (err error) {
 	if p.dec.PeekKind() != '"' {
 		return p.skipInvalid("", "must be a string")
 	}
-	m.ID, err = p.value()
+	*id, err = p.value()
 	return err
 }
 

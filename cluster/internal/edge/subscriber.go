@@ -45,6 +45,7 @@ type subscriber struct {
 
 	// the message being processed
 	presenceOnly    bool // it contains only presence
+	conditional     bool // its edit has conditions
 	acked           bool // it will be acknowledged
 	wantsCorrection bool // it asks for a correction
 	hasOfflineEdits bool // it is a reconnect with offline edits, whose correction the next message may get again
@@ -202,7 +203,7 @@ func (s *subscriber) Receive(text []byte) {
 			return
 		}
 		s.edge.config.Counts.Received.Add(1)
-		s.submit(replog.Item{Kind: replog.ItemMessage, Room: s.Room, Session: s.Session, Client: s.client, Text: text, PresenceOnly: s.presenceOnly})
+		s.submit(replog.Item{Kind: replog.ItemMessage, Room: s.Room, Session: s.Session, Client: s.client, Text: text, PresenceOnly: s.presenceOnly, Conditional: s.conditional})
 	}
 }
 
@@ -214,6 +215,7 @@ func (s *subscriber) Describe() (roomID, session, client string) { return s.Room
 // Handle accepts every message, since only the owner knows whether it fits in the room.
 func (s *subscriber) Handle(m *wire.Message, receivedAt time.Time) bool {
 	s.presenceOnly = m.Kind == wire.Patch && len(m.Document.Patches) == 0
+	s.conditional = m.IsConditional()
 	s.acked = m.Kind == wire.Patch && (m.HasPatches() || len(m.Correct.Patches) > 0)
 	s.wantsCorrection = m.Kind == wire.Patch && (len(m.Correct.Patches) > 0 || m.CorrectAll || s.hasOfflineEdits)
 	s.hasOfflineEdits = m.Kind == wire.Reconnect && len(m.Document.Patches)+len(m.Correct.Patches) > 0

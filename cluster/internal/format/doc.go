@@ -23,6 +23,8 @@
 //
 // In version 6, a checkpoint's pages are binary (internal/engine/document/pagecodec.go), and the ring has a lower bound.
 //
+// Version 7 has the encodings of version 6. Its batches are applied in the engine's seventh edition, which has conditional edits.
+//
 // # Changing the version
 //
 // The nodes store the version that they write in the Redis key "cfg". Each node checks it every second, and

@@ -23,6 +23,9 @@ const Rules = 3
 // Packed is the first version whose checkpoints have binary pages, and whose ring shares the partitions more evenly.
 const Packed = 6
 
+// Conditions is the first version whose batches may have conditional edits.
+const Conditions = 7
+
 // CheckInterval is how often a node checks which version to write.
 const CheckInterval = time.Second
 

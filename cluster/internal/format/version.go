@@ -3,7 +3,7 @@
 package format
 
 // Newest is the newest version that this build reads and writes.
-const Newest = 6
+const Newest = 7
 
 // headerExtension returns what a version adds to its header; see next.go.
 func headerExtension(int) string { return "" }

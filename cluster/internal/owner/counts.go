@@ -13,6 +13,7 @@ type Counts struct {
 	Duplicates atomic.Int64 // entries whose batch had been applied before
 	Unreadable atomic.Int64 // stopped partitions, and large messages that were missing
 	Panics     atomic.Int64 // of the engine
+	StaleEdits atomic.Int64
 	Hung       atomic.Int64 // items that the engine never finished
 
 	Claims       atomic.Int64 // partitions that this node has got

@@ -47,7 +47,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	p.events = newReporter(t, c.deliveredUpto)
 	p.source = &source{tenure: t, log: p.log, loadFailureLog: &o.loadFailureLog, awaitSave: func() { p.saver.await() }}
 	p.replica = replog.NewReplica(c.base, p.source, replog.ReplicaConfig{
-		OnViolations: p.events.violations, OnEvent: p.events.onEvent(), Notify: o.config.Webhooks != nil, Failures: c.failures, BeforeApply: o.config.BeforeApply,
+		OnViolations: p.events.violations, OnStale: p.events.stale, OnEvent: p.events.onEvent(), Notify: o.config.Webhooks != nil, Failures: c.failures, BeforeApply: o.config.BeforeApply,
 		OnRecorded: p.recorded, Record: t.archive != nil, ClaimWork: o.memoryQueue.work.answer,
 		Admit: func(room string, bytes int) replog.Admission { return p.memory.admit(room, bytes) },
 		Grew:  func(room, session string, bytes int) { p.memory.limitGrowth(room, session, bytes) },

@@ -61,6 +61,13 @@ func (r *reporter) violations(id replog.ID, room, author string, found []rules.V
 	}
 }
 
+// stale counts a stale edit, unless the previous owner has. Any goroutine may call it.
+func (r *reporter) stale(id replog.ID) {
+	if id.After(r.delivered) {
+		r.config.Counts.StaleEdits.Add(1)
+	}
+}
+
 // requestNotices asks rooms with unreported document changes to emit a notice, at most once per
 // NoticeInterval.
 func (r *reporter) requestNotices(rooms map[string]*replog.RoomReplica) {

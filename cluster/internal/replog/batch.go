@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
 
@@ -55,15 +56,32 @@ func EncodeBatch(x *Batch, version int) []byte {
 		b = binary.AppendUvarint(b, uint64(limit))
 	}
 	b = binary.AppendUvarint(b, uint64(x.limits.TombstoneTTL))
-	b = binary.AppendUvarint(b, uint64(len(x.Items)))
-	for i := range x.Items {
-		b = appendItem(b, &x.Items[i])
+	items := x.Items
+	if version < format.Conditions {
+		items = endSessionsWithConditions(items)
+	}
+	b = binary.AppendUvarint(b, uint64(len(items)))
+	for i := range items {
+		b = appendItem(b, &items[i])
 	}
 	withoutEdits := !slices.ContainsFunc(x.Items, mayEdit)
 	if text := x.Rules.Text(withoutEdits); text != nil {
 		b = AppendText(b, text)
 	}
 	return b
+}
+
+// endSessionsWithConditions lets a session leave before each of its conditional edits, which an owner of an earlier version would
+// apply without their conditions. The owner closes the socket instead. The page keeps the edit, and its next join tells it to wait.
+func endSessionsWithConditions(items []Item) []Item {
+	result := make([]Item, 0, len(items))
+	for _, it := range items {
+		if it.Conditional {
+			result = append(result, Item{Kind: ItemDisconnect, Room: it.Room, Session: it.Session, Close: wire.Close{Reason: string(engine.CauseDrained)}})
+		}
+		result = append(result, it)
+	}
+	return result
 }
 
 func appendItem(b []byte, it *Item) []byte {

@@ -69,6 +69,8 @@ type Item struct {
 
 	// PresenceOnly marks a message without an edit, such as a cursor's move. The edge may delay it briefly, to batch it.
 	PresenceOnly bool
+	// Conditional marks a message whose edit has conditions.
+	Conditional bool
 	// Urgent marks a short item that the edge appends even if Redis is too full for others.
 	Urgent bool
 	// MayCreateRoom means that the room may be new, so that the edge must add it to the list of rooms.

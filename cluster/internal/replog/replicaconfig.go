@@ -22,6 +22,8 @@ type ReplicaConfig struct {
 	Grew func(room, session string, bytes int)
 	// OnViolations is called with the rules that an entry has broken.
 	OnViolations func(id ID, room, author string, found []rules.Violation)
+	// OnStale is called for each edit of an entry whose conditions have failed.
+	OnStale func(id ID)
 	// Failures is what earlier owners have recorded.
 	Failures    Failures
 	BeforeApply func(engine.Event) // tests break the engine here

@@ -23,6 +23,9 @@ func (r *RoomReplica) applyEvent(rep *Replica, id ID, e engine.Event) []Output {
 	if author, found := engine.Violations(r.State); found != nil && rep.config.OnViolations != nil {
 		rep.config.OnViolations(id, r.name, author, found)
 	}
+	if engine.Stale(r.State) && rep.config.OnStale != nil {
+		rep.config.OnStale(id)
+	}
 	if rep.config.OnRecorded != nil {
 		r.record(rep, id, &e, version)
 	}

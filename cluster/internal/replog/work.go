@@ -60,7 +60,7 @@ func (rep *Replica) startWork(name string, entry []awaitingItem) *Work {
 	r := rep.Rooms[name]
 	w := &Work{name: name, items: entry, room: r}
 	w.size = driver.FootprintOf(r.State)
-	c := ReplicaConfig{Notify: rep.config.Notify, Record: rep.config.Record, BeforeApply: rep.config.BeforeApply, OnViolations: rep.config.OnViolations}
+	c := ReplicaConfig{Notify: rep.config.Notify, Record: rep.config.Record, BeforeApply: rep.config.BeforeApply, OnViolations: rep.config.OnViolations, OnStale: rep.config.OnStale}
 	if rep.config.OnEvent != nil {
 		c.OnEvent = func(id ID, h RoomEvent) { w.events = append(w.events, func() { rep.config.OnEvent(id, h) }) }
 	}

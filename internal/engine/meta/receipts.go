@@ -17,6 +17,14 @@ func Covers(list []Receipt, r Receipt) bool {
 	return slices.ContainsFunc(list, func(old Receipt) bool { return old.Tab == r.Tab && old.Number >= r.Number })
 }
 
+// LastNumber returns the number of the last edit that has been applied from a tab, or 0 if the list has none.
+func LastNumber(list []Receipt, tab int64) int64 {
+	if at := slices.IndexFunc(list, func(r Receipt) bool { return r.Tab == tab }); at >= 0 {
+		return list[at].Number
+	}
+	return 0
+}
+
 // WithReceipt returns a new list that ends with r.
 func WithReceipt(list []Receipt, r Receipt) []Receipt {
 	at := slices.IndexFunc(list, func(old Receipt) bool { return old.Tab == r.Tab })

@@ -8,7 +8,7 @@
 // cluster/internal/format.
 package old
 
-// Edition is the format version of a log entry. Zero means today's rules, as do versions 5 and 6.
+// Edition is the format version of a log entry. Zero means today's rules, as does version 7.
 type Edition int
 
 func (e Edition) before(version Edition) bool { return e != 0 && e < version }
@@ -86,3 +86,8 @@ func (e Edition) CopiesFreely() bool { return e.before(5) }
 
 // SharesReceipts means that a choice of tab name can match the receipt of another subject.
 func (e Edition) SharesReceipts() bool { return e.before(5) }
+
+// These also hold in editions 5 and 6, which are those of releases 0.6 to 0.10.
+
+// LacksConditions means that an edit is applied whatever its conditions say.
+func (e Edition) LacksConditions() bool { return e.before(7) }

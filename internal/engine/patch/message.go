@@ -42,7 +42,7 @@ func EncodeMessage(m *wire.Message) []byte {
 }
 
 func encodeMessage(m *wire.Message, doc, presence, correct []byte) []byte {
-	b := pieces.Make(len(doc) + len(presence) + len(correct) + 256)
+	b := pieces.Make(len(doc) + len(presence) + len(correct) + len(m.Expect.Raw) + 256)
 	if m.Kind == wire.Reconnect {
 		b = append(b, `{"type":"reconnect"`...)
 		b = appendNumber(b, "lastTimestamp", m.LastTimestamp)
@@ -59,6 +59,12 @@ func encodeMessage(m *wire.Message, doc, presence, correct []byte) []byte {
 	}
 	if m.Module {
 		b = append(b, `,"weft":1`...)
+	}
+	if m.Expect.Raw != nil {
+		b = pieces.Append(append(b, `,"expect":`...), m.Expect.Raw)
+	}
+	if m.After != nil {
+		b = append(append(b, `,"after":`...), m.After...)
 	}
 	if m.Refused != nil {
 		b = append(append(b, `,"weft:refused":`...), m.Refused...)

@@ -1,7 +1,11 @@
 package value
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"slices"
 
 	"github.com/weftsync/weft/internal/jsonequal"
@@ -25,6 +29,29 @@ func (v Value) EqualInJS(text []byte) bool {
 	}
 	a, b := jsontext.Value(v.AppendJSON(nil)), jsontext.Value(slices.Clone(text))
 	return slices.Equal(a, b) || a.Canonicalize() == nil && b.Canonicalize() == nil && slices.Equal(a, b)
+}
+
+// digestBytes is how much of a text's SHA-256 stands for it. It guards against accidents only: a writer may overwrite the text anyway.
+const digestBytes = 8
+
+// Matches reports whether v is the value that a conditional edit expects. null also matches no value, and {"__sha256":DIGEST}
+// matches a string by the digest of its UTF-8.
+func (v Value) Matches(expected []byte) bool {
+	if v.IsZero() {
+		return string(expected) == "null"
+	}
+	if !bytes.HasPrefix(expected, []byte("{")) || v.raw == "" || v.raw[0] != '"' {
+		return v.EqualInJS(expected)
+	}
+	var digest struct {
+		Hex string `json:"__sha256"`
+	}
+	if json.Unmarshal(expected, &digest) != nil {
+		return false
+	}
+	text, _ := jsontext.AppendUnquote(nil, v.raw) // a lone surrogate becomes U+FFFD, as in a browser's TextEncoder
+	sum := sha256.Sum256(text)
+	return digest.Hex == hex.EncodeToString(sum[:digestBytes])
 }
 
 // SameVersion compares two values of _version. A client treats a missing version as null.
