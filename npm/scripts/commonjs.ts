@@ -22,6 +22,7 @@ for (const name of readdirSync('dist', { recursive: true, encoding: 'utf8' })) {
 // These packages are only ES modules, which Jest cannot require, so the copy of the file that needs one has it inside.
 for (const [file, name, licence] of [
   ['browser/text/diff', 'node-diff3', 'LICENSE.md'],
+  ['browser/conditions', '@noble/hashes', 'LICENSE'],
   ['bytes', '@noble/hashes', 'LICENSE'],
   ['follow', 'eventsource-parser', 'LICENSE'],
 ]) {

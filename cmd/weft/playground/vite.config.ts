@@ -8,7 +8,7 @@ export default defineConfig({
   base: './',
   // The npm package is built from the binary, which embeds this page. So the page takes the browser module's source,
   // and supplies its dependencies.
-  resolve: { tsconfigPaths: true, dedupe: ['dompurify', 'node-diff3'] },
+  resolve: { tsconfigPaths: true, dedupe: ['@noble/hashes', 'dompurify', 'node-diff3'] },
   build: {
     outDir: 'dist',
     emptyOutDir: true,

@@ -2,18 +2,18 @@
 // on top.
 import { keyPrefixOf } from './boards.js'
 import { Confirmed } from './confirmed.js'
-import { isSelectionLock, componentsWithoutDeltas, validateEditor } from './editor/fields.js'
+import { isEditorStore, isSelectionLock, validateEditor } from './editor/fields.js'
 import { EventQueue } from './event-queue.js'
 import { Files } from './files/index.js'
 import { validatePhotoSide } from './files/photos.js'
 import { FrameSync } from './frame-sync.js'
 import { internalsOf, withoutProxy } from './internals.js'
+import { mergeRulesOf } from './merge-rules.js'
 import { Persistence } from './persistence.js'
 import { Connection, socketUrlOf, validateAccess } from './connection.js'
 import { Pacer } from './pacer.js'
 import { entityOf, equal, isEmpty } from './patch.js'
-import { Pending } from './pending.js'
-import type { Edit } from './pending.js'
+import { Pending, firstNumberOf } from './pending.js'
 import type { Platform, TabEvent } from './platform.js'
 import { Presence } from './presence.js'
 import { schemaOf } from './schema.js'
@@ -77,13 +77,17 @@ export class Client {
     validatePhotoSide('connect', options.maxPhotoSide)
     const tab = platform.id()
     const address = socketUrlOf(options.url, options.room, options.clientId || platform.id())
-    const schema = schemaOf(world.defs, options.trees, options.editor ? componentsWithoutDeltas : [])
+    const schema = schemaOf(world.defs, options.trees)
+    const rules = mergeRulesOf(world.defs, options.merge, !!options.editor || isEditorStore(world.defs))
     const redraw = (key: string) => void (schema(key) && this.frameSync.worldWriter.dirty.add(key))
-    const confirmed = new Confirmed((key) => {
-      this.persistence.storage?.copy.markDirty(key)
-      redraw(key)
-    })
-    this.pending = new Pending(tab, confirmed, schema, redraw, !!options.editor)
+    const confirmed = new Confirmed(
+      (key) => {
+        this.persistence.storage?.copy.markDirty(key)
+        redraw(key)
+      },
+      (key) => this.frameSync.screen.beforeDeletion(key),
+    )
+    this.pending = new Pending(tab, confirmed, schema, redraw, !!options.editor, rules)
     const isShared = (key: string) => world.defs.some(({ name }) => this.pending.tryView(`${entityOf(key)}/${name}`))
     this.presence = new Presence(redraw, options.editor ? isSelectionLock : undefined, isShared)
     this.persistence = new Persistence(
@@ -298,7 +302,16 @@ export class Client {
   }
 
   onRefused(refusals: Refusal[]): void {
-    for (const refusal of refusals) this.emit('refused', refusal)
+    for (const refusal of refusals) {
+      this.frameSync.screen.onRefused(refusal)
+      this.emit('refused', refusal)
+    }
+  }
+
+  onNoConditions(problem: string): void {
+    const error = new Error(`weft: ${problem}`)
+    console.error(error)
+    this.emit('error', { key: '', error })
   }
 
   send(): void {
@@ -406,13 +419,14 @@ export class Client {
     await this.persistence.adopt()
     await this.files.uploads.saved()
     this.tryRun(() => this.#readySession?.flush(true)) // the edits that have come meanwhile
-    let edits: Set<Edit> | undefined
+    // By tab, the number of its last edit. Edits may join or split while they wait.
+    let numbers: Map<string, number> | undefined
     return new Promise((resolve, reject) => {
       const check = () => {
-        if (this.#readySession) edits ??= new Set(this.pending.edits)
+        if (this.#readySession) numbers ??= new Map(this.pending.edits.map(({ tab, number }) => [tab, number]))
         if (this.#exception) reject(this.#exception)
         else if (this.frameSync.failure) reject(new Error(`weft: ${this.frameSync.failure}`))
-        else if (edits && !this.pending.edits.some((edit) => edits!.has(edit) || edit.piece)) resolve()
+        else if (numbers && this.pending.edits.every((edit) => firstNumberOf(edit) > (numbers!.get(edit.tab) ?? 0))) resolve()
         else if (this.connection.reason) reject(new Error(`weft: the room is closed: ${this.connection.reason}`))
         else return
         this.#waiters.delete(check)

@@ -15,7 +15,11 @@ export class Confirmed {
   /** Whether the document must be fetched again, because a server without Weft's protocol additions has supplied a part of it. */
   inexact = false
 
-  constructor(readonly onChange: (key: string) => void) {}
+  constructor(
+    readonly onChange: (key: string) => void,
+    /** Called while a component that is being deleted can still be read. */
+    readonly beforeDeletion?: (key: string) => void,
+  ) {}
 
   get(key: string): Fields | undefined {
     return this.components.get(key)?.data
@@ -24,6 +28,7 @@ export class Confirmed {
   /** Applies a change. With `isState`, the patches describe the room, so an entry with `_exists` is all of its component. */
   apply(patches: Patch[], timestamp: number, isState = false): void {
     for (const [key, entry] of patches.flatMap((patch) => Object.entries(patch))) {
+      if (entry._exists === false && this.get(key)) this.beforeDeletion?.(key)
       const whole = isState && '_exists' in entry
       const old: Component | undefined = whole ? { data: {}, stamps: {} } : this.components.get(key)
       const data = applyEntry(key, old?.data, entry)

@@ -6,13 +6,14 @@ import { mutationOf, origins } from './internals.js'
 import type { StoreInternals, Mutation } from './internals.js'
 import type { Persistence } from './persistence.js'
 import type { Pacer } from './pacer.js'
-import { expandDeltas, isEmpty, isSingleton, joinEntries } from './patch.js'
+import { expandDeltas, isEmpty, isSingleton, joinEntries, mapValues } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Pending } from './pending.js'
 import { applyTo } from './presence.js'
 import type { Presence } from './presence.js'
+import { Screen } from './screen.js'
 import { WorldWriter } from './world-writer.js'
-import type { Events, Options } from './types.js'
+import type { Events, Options, Refusal } from './types.js'
 
 export interface FrameSyncOwner {
   readonly options: Options
@@ -23,7 +24,7 @@ export interface FrameSyncOwner {
   readonly pacer: Pacer
   readonly canSend: boolean
   readonly hasJoined: boolean
-  emit(type: 'refused', event: Events['refused']): void
+  onRefused(refusals: Refusal[]): void
   emit(type: 'error', event: Events['error']): void
   tryRun(work: () => unknown): void
   fail(problem: string): void
@@ -40,6 +41,7 @@ export class FrameSync {
   /** Whether a frame that has drawn the room's document is over. */
   isLoaded = false
   readonly worldWriter: WorldWriter
+  readonly screen: Screen
   readonly #editor?: WovenEditor
 
   constructor(
@@ -48,6 +50,7 @@ export class FrameSync {
     signal: AbortSignal,
   ) {
     const { options, pending } = owner
+    this.screen = new Screen(world, pending)
     this.worldWriter = new WorldWriter(
       world,
       pending.schema,
@@ -64,8 +67,9 @@ export class FrameSync {
           shown: (key) => this.worldWriter.shown.get(key),
           referrersOf: (id) => this.worldWriter.referrersOf(id),
           redraw: pending.onChange,
-          edit: (patch) => pending.add(patch),
-          onRefused: (refusal) => owner.emit('refused', refusal),
+          beforeShow: (key, data) => this.screen.beforeShow(key, data),
+          edit: (patch) => void pending.add(patch),
+          onRefused: (refusal) => owner.onRefused([refusal]),
           capture: (isLeaving) => {
             if (signal.aborted) return
             owner.tryRun(() => this.captureNow(isLeaving))
@@ -100,7 +104,10 @@ export class FrameSync {
     const { state, initialState } = this.world
     const { pending } = this.owner
     const earlyEdits: Patch = {}
-    for (const [key, data] of Object.entries(state)) applyTo(this.worldWriter.shown, key, data)
+    for (const [key, data] of Object.entries(state)) {
+      applyTo(this.worldWriter.shown, key, data)
+      this.screen.beforeShow(key, this.worldWriter.shown.get(key))
+    }
     for (const [key, data] of Object.entries({ ...initialState, ...state })) {
       if (data._exists) this.#route(key, data, fromRoom || key in initialState || isSingleton(key) ? pending.placeholder : earlyEdits)
     }
@@ -187,7 +194,9 @@ export class FrameSync {
     if (sync === 'local') return persistence.local.get(key)
     if (sync === 'ephemeral') return this.#editor?.hides(key) ? undefined : presence.view(key)
     const data = pending.view(key)
-    return data && (this.#editor?.show(key, data) ?? data)
+    if (data && this.#editor) return this.#editor.show(key, data)
+    this.screen.beforeShow(key, data)
+    return data
   }
 
   #viewOrShown(key: string): Fields | undefined {
@@ -201,8 +210,8 @@ export class FrameSync {
     const recorded: Mutation[] = []
     let isUndo = false
     for (const mutation of this.world.pull()) {
-      const patch = Object.fromEntries(
-        Object.entries(mutation.patch).map(([key, entry]) => [key, expandDeltas(this.world.state[key], entry)]),
+      const patch = mapValues(mutation.patch, (entry, key) =>
+        expandDeltas({ ...this.world.state[key], ...this.screen.listsOf(key) }, entry),
       )
       if (mutation.origin !== origins.world) {
         this.#captureUndo(patch, edit)
@@ -213,6 +222,7 @@ export class FrameSync {
       if (!isEmpty(userChanges) && mutation.syncBehavior === 'document') recorded.push({ ...mutation, patch: userChanges })
     }
     const forRoom = this.#editor?.afterCapture(edit) ?? edit
+    this.owner.onRefused(this.screen.merge(forRoom, isUndo))
     if (!isEmpty(forRoom)) {
       this.owner.pending.add(forRoom, isUndo)
       this.owner.pacer.onEdit()
@@ -233,11 +243,12 @@ export class FrameSync {
 
   #captureUndo(patch: Patch, edit: Patch): void {
     const { pending } = this.owner
+    for (const key in patch) pending.onChange(key) // the history takes its own patch for the new state
+    this.owner.onRefused(this.screen.takeConflicts(patch))
     this.#editor?.onUndo(patch)
     for (const [key, entry] of Object.entries(patch)) {
       if (entry._exists === false && isSingleton(key)) this.#route(key, pending.schema(key)!.def.default(), edit)
-      else if (entry._exists || this.worldWriter.shown.has(key)) this.#route(key, entry, edit)
-      else pending.onChange(key) // others have deleted it
+      else if (entry._exists || this.worldWriter.shown.has(key)) this.#route(key, entry, edit) // unless others have deleted it
     }
   }
 

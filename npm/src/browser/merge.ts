@@ -1,6 +1,6 @@
 // The three-way merge of a text. docs/reference/browser-details.md states its rules, and text/merger.ts applies them.
-import { areEqual, format, isBalanced, paragraphOf, parse, piecesIn, plainTextOf } from './text/atoms.js'
-import { distance, hunksOf, trimHunk } from './text/diff.js'
+import { areEqual, format, isBalanced, paragraphOf, parse, piecesIn, wordsWithLinks } from './text/atoms.js'
+import { hunksOf, trimHunk } from './text/diff.js'
 import { Merger } from './text/merger.js'
 
 export interface TextKind {
@@ -18,8 +18,8 @@ export interface Merged {
 
 export const byteLength = (text: string): number => new TextEncoder().encode(text).length
 
-/** Returns a text without its markup. */
-export const stripMarkup = (text: string, { isHtml }: TextKind): string => plainTextOf(parse(text, isHtml)).trim()
+/** Returns a text without its markup, but with the addresses of its links. */
+export const wordsOf = (text: string, isHtml: boolean): string => wordsWithLinks(parse(text, isHtml))
 
 /** The editor stores a blank text without its paragraph, and so may a backend with any text. */
 function parseAll(texts: string[], { isHtml }: TextKind) {
@@ -40,19 +40,14 @@ export function mergeText(base: string, mine: string, theirs: string, kind: Text
   const atoms = merger.mergeText(parsed.base, parsed.mine, parsed.theirs)
   const text = areEqual(atoms, parsed.theirs) ? theirs : format(atoms, parsed.paragraph)
   if (byteLength(text) > kind.maxBytes || (kind.isHtml && !isBalanced(text)))
-    return { text: theirs, hasConflict: true, lost: stripMarkup(mine, kind) }
+    return { text: theirs, hasConflict: true, lost: wordsOf(mine, kind.isHtml) }
   return { text, hasConflict: merger.lost.length > 0, lost: merger.lost.filter(Boolean).join('\n') }
 }
 
-/**
- * Reports whether `theirs` contains every change of `mine`, in whole words. That is so if `mine` lies on a shortest edit path from `base`
- * to `theirs`.
- */
-export function includesChanges(base: string, mine: string, theirs: string, kind: TextKind): boolean {
-  if (mine === base || mine === theirs) return true
-  const parsed = parseAll([base, mine, theirs], kind)
-  const [from = [], via = [], to = []] = [parsed.base, parsed.mine, parsed.theirs].map((atoms) => atoms.map(({ key }) => key))
-  return distance(from, via) + distance(via, to) === distance(from, to)
+/** Reports whether a plain text has words or signs that an earlier one lacks. */
+export function hasNewWords(old: string, next: string): boolean {
+  const filled = (text: string) => piecesIn(text).filter((piece) => piece.trim())
+  return old !== next && hunksOf(filled(old), filled(next)).some(({ start, end }) => start < end)
 }
 
 /** Returns where a caret belongs once a plain text has changed: at the same word, and before what was added at the caret itself. */

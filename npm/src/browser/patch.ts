@@ -22,6 +22,12 @@ export function pick<T>(record: Record<string, T>, predicate: (name: string, val
   return Object.fromEntries(Object.entries(record).filter(([name, value]) => predicate(name, value)))
 }
 
+export const omit = <T>(record: Record<string, T>, ...names: string[]): Record<string, T> => pick(record, (name) => !names.includes(name))
+
+export function mapValues<T, U>(record: Record<string, T>, map: (value: T, name: string) => U): Record<string, U> {
+  return Object.fromEntries(Object.entries(record).map(([name, value]) => [name, map(value, name)]))
+}
+
 /**
  * Returns a deep copy of JSON-like data, which may contain typed arrays. Unlike `structuredClone` and IndexedDB, it can read a proxy, such
  * as those that Vue puts around all that is reached through a `ref()`.
@@ -56,20 +62,17 @@ export function expandDeltas(base: Fields | undefined, entry: Fields): Fields {
   return result
 }
 
-/** Returns the delta from one list to the next, or the next list if that is shorter. */
-export function deltaOf(old: unknown, next: unknown): unknown {
-  if (!Array.isArray(old) || !Array.isArray(next)) return next
+/** Returns the delta from one list to the next. It has only the elements that differ, so the room keeps other people's. */
+export function deltaOf(old: unknown[], next: unknown[]): Delta {
   const runs: Delta['runs'] = []
   let end = -1
-  let size = 1
   next.forEach((value, i) => {
-    if (value === old[i]) return
+    if (equal(value, i < old.length ? old[i] : 0)) return
     if (i === end) runs.at(-1)![1].push(value)
     else runs.push([i, [value]])
-    size += i === end ? 1 : 3
     end = i + 1
   })
-  return size < next.length ? { __buf: 1, len: next.length, runs } : next
+  return { __buf: 1, len: next.length, runs }
 }
 
 /** Returns a component after an entry. An update creates a missing singleton, but no other component. */

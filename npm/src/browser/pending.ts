@@ -1,54 +1,96 @@
 // The edits that the room has not acknowledged, in order, and the document that they give on top of the confirmed state.
 import type { Confirmed } from './confirmed.js'
-import { applyEntry, deletion, deltaOf, equal, isEmpty, isSingleton, joinEntries, componentNameOf, pick, sizeOf } from './patch.js'
+import { kindOf } from './kinds.js'
+import type { MergeRules } from './kinds.js'
+import {
+  applyEntry,
+  componentNameOf,
+  deltaOf,
+  entityOf,
+  equal,
+  isEmpty,
+  isSingleton,
+  joinEntries,
+  mapValues,
+  omit,
+  pick,
+  sizeOf,
+} from './patch.js'
 import type { Fields, Patch } from './patch.js'
+import { fieldChangesOf, rulesOf } from './rebase.js'
+import type { Change } from './rebase.js'
 import { migrate, migrateEntry, upgradeFor } from './schema.js'
 import type { Schema } from './schema.js'
 
-export interface Edit {
+export interface Edit extends Change {
   /**
    * The tab that made the edit, and the edit's sequence number in that tab. The room applies no number twice, so other users must not learn
    * a tab's id.
    */
   tab: string
   number: number
+  /** The lowest number under which a part of it has been stored or sent. */
+  firstNumber?: number
   /** Names a piece of an edit that was too long, or the initial state. The room treats each piece as a separate tab. */
   piece?: string
-  /** Whether such pieces have taken this edit's place. */
-  split?: boolean
+  /** Whether other edits have taken its place: its pieces, or one that it has joined. */
+  replaced?: boolean
+  /** Whether no later change may join it, because another tab may send it as it is. */
+  sealed?: boolean
   /** The computer's time at the edit's last change, which orders the edits of different tabs. */
   time: number
-  /** It has whole lists, so that it fits any later state of the room. */
-  patch: Patch
-  /**
-   * The values that the patch has replaced. A deleted component is here as a whole, with `_exists`. A component that an undo has
-   * brought back is here as a deletion, and any other new component is missing. Release 0.6 stored no bases.
-   */
-  bases?: Patch
   /** The store's initial state, if the edit was made on top of it. A sender without the store needs it for an empty room. */
   initialState?: Patch
   /** Whether the patch is the Woven Canvas editor's. */
   fromEditor?: boolean
-  /**
-   * By key, the words that have lost a conflict, or an empty string for a deletion. The user is notified only at the ack, since the room
-   * may have them already.
-   */
-  lost?: Record<string, string>
-  /** By key, a text as it was last sent, if a merge has changed it in the patch since. */
-  sentTexts?: Record<string, { base: string; mine: string }>
   /** The `_version` of its values, by the name of the component. */
   versions: Record<string, string | null>
   /** The confirmed timestamp when the edit was made, and when it was first sent. */
   madeAt: number
   sentAt?: number
-  /** Whether it was ever sent to a server that keeps no receipts. */
+  /** Whether another tab may have sent it without telling this one. */
+  mayBeSent?: boolean
+  /** Whether the room may have applied it, or a part of it, without a receipt that covers it. */
   unreceipted?: boolean
 }
 
 export const editIdOf = ({ tab, piece = '', number }: Edit): string => `${tab}${piece}.${number}`
 
+export const firstNumberOf = ({ number, firstNumber = number }: Edit): number => firstNumber
+
+/** Reports whether the room may have an edit. Only an ack can tell. */
+export const isInDoubt = ({ sentAt, mayBeSent = false }: Edit): boolean => sentAt !== undefined || mayBeSent
+
 /** An edit of this size takes no further components. So storing it stays cheap, and little is lost if it exceeds a limit of the room. */
 const maxEditBytes = 32_000
+
+const isFull = (edit: Edit, patch: Patch) =>
+  Object.keys(patch).some((key) => !edit.patch[key]) && sizeOf(edit.patch) + sizeOf(patch) > maxEditBytes
+
+/** Returns the base of a component's entry in an edit that a later change has joined. */
+function joinBases(first: Change, second: Change, key: string): Fields | undefined {
+  const [firstEntry, firstBase, secondBase] = [first.patch[key], first.bases?.[key], second.bases?.[key]]
+  if (!firstEntry) return secondBase
+  if ('_exists' in firstEntry && !firstBase?._exists) return firstBase
+  const base = { ...secondBase, ...firstBase }
+  const isNewComponent = second.patch[key]!._exists && secondBase?._exists !== false
+  return isNewComponent ? omit(base, '_exists') : base
+}
+
+/** Makes an edit the same as itself followed by a later change. */
+function join(edit: Edit, later: Change & Pick<Edit, 'versions'>): void {
+  const bases = { ...edit.bases }
+  for (const key in later.patch) {
+    const base = joinBases(edit, later, key)
+    if (base) bases[key] = base
+    else delete bases[key]
+  }
+  edit.undone = [...(edit.undone ?? []).filter((key) => !(key in later.patch)), ...(later.undone ?? [])]
+  edit.bases = bases
+  edit.patch = { ...edit.patch, ...mapValues(later.patch, (entry, key) => joinEntries(edit.patch[key], entry)) }
+  edit.merge = { ...edit.merge, ...later.merge }
+  edit.versions = { ...edit.versions, ...later.versions }
+}
 
 export class Pending {
   edits: Edit[] = []
@@ -56,9 +98,9 @@ export class Pending {
   placeholder: Patch = {}
   /** The state that an empty room gets. After a store connects again, `placeholder` has more than this, possibly another user's work. */
   initialState: Patch = {}
+  /** The text in which the user has typed last, and the `performance.now` of that. */
+  lastTyped?: { key: string; at: number }
   #lastNumber = 0
-  /** The edits up to this number take no further changes. */
-  #sealedUpTo = 0
 
   constructor(
     public tab: string,
@@ -66,13 +108,23 @@ export class Pending {
     readonly schema: Schema,
     readonly onChange: (key: string) => void,
     readonly fromEditor = false,
+    /** The application's rules. A sender without the store has only those of each edit. */
+    readonly merge?: MergeRules,
   ) {}
 
   /** Returns a component with the pending edits, up to `end` if that is given. It throws if the component cannot be migrated. */
   view(key: string, end?: Edit): Fields | undefined {
     const stored = this.confirmed.timestamp ? this.confirmed.get(key) : this.placeholder[key]
     const def = this.schema(key)?.def
-    let data = stored && def ? migrate(def, stored) : stored
+    return this.#withEdits(key, stored && def ? migrate(def, stored) : stored, end)
+  }
+
+  /** Returns a component as the room will have it when it gets to an edit. */
+  unmigratedView(key: string, end: Edit): Fields | undefined {
+    return this.#withEdits(key, this.confirmed.get(key), end)
+  }
+
+  #withEdits(key: string, data: Fields | undefined, end?: Edit): Fields | undefined {
     for (const edit of this.edits) {
       if (edit === end) break
       if (edit.patch[key]) data = applyEntry(key, data, edit.patch[key])
@@ -89,82 +141,102 @@ export class Pending {
     }
   }
 
-  /** Adds the changes of a frame. They join the last edit if that is unsent, under a new number: another tab may have sent its stored form. */
-  add(patch: Patch, isUndo = false): void {
+  /**
+   * Adds the changes of a frame, and returns their edit. They join the last edit if that is unsent, under a new number: another tab may
+   * have sent its stored form.
+   */
+  add(patch: Patch, isUndo = false): Edit {
+    const change = { patch, bases: {} as Patch, merge: this.#rulesFor(patch), versions: {} as Edit['versions'], undone: [] as string[] }
+    for (const [key, entry] of Object.entries(patch)) {
+      const base = this.#baseOf(key, entry, isUndo)
+      if (base) change.bases[key] = base
+      if (isUndo && entry._exists === false) change.undone.push(key)
+      change.versions[componentNameOf(key)] = this.schema(key)?.def.currentVersion ?? null
+    }
     let edit = this.edits.at(-1)
     // The clock may have been set back, and only the time orders the edits of different tabs.
     const time = Math.max(Date.now(), (edit?.time ?? 0) + (edit?.tab === this.tab ? 0 : 1))
-    if (edit?.tab !== this.tab || edit.piece || edit.sentAt !== undefined || edit.number <= this.#sealedUpTo || this.#isFull(edit, patch)) {
-      this.edits.push(
-        (edit = { tab: this.tab, number: 0, time, patch: {}, fromEditor: this.fromEditor, versions: {}, madeAt: this.confirmed.timestamp }),
-      )
+    const number = ++this.#lastNumber
+    if (edit?.tab !== this.tab || edit.piece || edit.sentAt !== undefined || edit.sealed || isFull(edit, patch)) {
+      edit = { tab: this.tab, number, time, patch: {}, fromEditor: this.fromEditor, versions: {}, madeAt: this.confirmed.timestamp }
+      this.edits.push(edit)
     }
     if (this.#showsInitialState && !this.edits.some(({ initialState }) => initialState)) edit.initialState = this.initialState
-    edit.number = ++this.#lastNumber
-    edit.time = time
-    for (const [key, entry] of Object.entries(patch)) {
-      this.#recordBase(edit, key, entry, isUndo)
-      edit.patch[key] = joinEntries(edit.patch[key], entry)
-      edit.versions[componentNameOf(key)] = this.schema(key)?.def.currentVersion ?? null
-      this.onChange(key)
+    Object.assign(edit, { firstNumber: firstNumberOf(edit), number, time })
+    join(edit, change)
+    Object.keys(patch).forEach(this.onChange)
+    return edit
+  }
+
+  /** Joins the edits that the room surely lacks, as far as they are neighbors from one tab. */
+  joinUnsent(): void {
+    const edits: Edit[] = []
+    for (const edit of this.edits) {
+      const last = edits.at(-1)
+      const canJoin = last?.tab === edit.tab && !last.sealed && [last, edit].every((part) => !part.piece && !isInDoubt(part))
+      if (!canJoin || isFull(last, edit.patch)) {
+        edits.push(edit)
+        continue
+      }
+      const { number, time, sealed, initialState = last.initialState } = edit
+      const joined = { ...last, firstNumber: firstNumberOf(last), number, time, sealed, initialState }
+      join(joined, edit)
+      last.replaced = edit.replaced = true
+      edits[edits.length - 1] = joined
     }
+    this.edits = edits
+  }
+
+  #rulesFor(patch: Patch): MergeRules {
+    const names = new Set(Object.keys(patch).map(componentNameOf))
+    return pick(this.merge ?? {}, (name) => names.has(name))
   }
 
   get #showsInitialState(): boolean {
     return !this.confirmed.timestamp && !isEmpty(this.placeholder) && !isEmpty(this.initialState)
   }
 
-  /** Puts an initial state before all edits, if the room has never had a change. */
-  seedEmptyRoom(patch: Patch): void {
+  /** Puts an initial state before all edits, if the room has never had a change. Like an undo, it leaves the components alone that exist. */
+  seedEmptyRoom(patch: Patch, merge = this.#rulesFor(patch)): void {
     if (this.confirmed.timestamp || isEmpty(patch)) return
-    this.edits.unshift({ tab: this.tab, piece: '-initial', number: 1, time: 0, patch, versions: {}, madeAt: 0 })
+    const bases = mapValues(patch, (entry) => ({ ...entry, _exists: false }))
+    this.edits.unshift({ tab: this.tab, piece: '-initial', number: 1, time: 0, patch: { ...patch }, bases, merge, versions: {}, madeAt: 0 })
   }
 
-  #recordBase(edit: Edit, key: string, entry: Fields, isUndo: boolean): void {
-    const bases = (edit.bases ??= {})
-    if (entry._exists) {
-      if (!isUndo) delete bases[key]
-      else if (!edit.patch[key]) bases[key] = deletion
-      return
-    }
+  #baseOf(key: string, entry: Fields, isUndo: boolean): Fields | undefined {
+    if (entry._exists && isUndo) return { ...entry, _exists: false }
     const before = this.tryView(key)
-    if (!before || '_exists' in (edit.patch[key] ?? {})) return
+    const rules = rulesOf(this, key)
+    if (!before && ('_exists' in entry || isEmpty(rules))) return undefined
     const whole = { ...this.schema(key)?.def.default(), ...before, _exists: true }
-    bases[key] = { ...(entry._exists === false ? whole : pick(whole, (name) => name in entry)), ...bases[key] }
+    if (entry._exists === false) return whole
+    return pick(whole, (name) => name in entry && (name in rules || (before && !entry._exists)))
   }
 
   /** Makes later changes start a new edit, because another tab or sender may now send the existing ones. */
   seal(): void {
-    this.#sealedUpTo = this.#lastNumber
-  }
-
-  /** Reports whether another tab may send an edit without telling this one. */
-  isSealed(edit: Edit): boolean {
-    return edit.tab === this.tab && edit.number <= this.#sealedUpTo
-  }
-
-  /** Reports whether the room may have an edit. */
-  mayBeSent(edit: Edit): boolean {
-    return edit.sentAt !== undefined || this.isSealed(edit)
-  }
-
-  #isFull(edit: Edit, patch: Patch): boolean {
-    return Object.keys(patch).some((key) => !edit.patch[key]) && sizeOf(edit.patch) + sizeOf(patch) > maxEditBytes
+    for (const edit of this.edits) edit.mayBeSent = true
+    const last = this.edits.filter(({ tab }) => tab === this.tab).at(-1)
+    if (last) last.sealed = true
   }
 
   /** Takes the edits of another tab, and sorts them among the unsent edits. It throws if they are from a newer build. */
   adopt(edits: Edit[]): void {
-    for (const { patch, bases, versions } of edits) {
+    for (const edit of edits) {
+      const { patch, bases, versions } = edit
       const originalVersions = { ...versions }
       for (const [key, entry] of Object.entries(patch)) {
         const def = this.schema(key)?.def
         if (!def) continue
         versions[def.name] = def.currentVersion
         const version = def.name in originalVersions ? originalVersions[def.name] : def.currentVersion
-        patch[key] = migrateEntry(def, entry, version, this.confirmed.get(key))
-        if (version !== def.currentVersion) delete bases?.[key]
+        const upgrade = (fields: Fields) => migrateEntry(def, fields, version, this.confirmed.get(key))
+        patch[key] = upgrade(entry)
+        if (version !== def.currentVersion && bases?.[key]) bases[key] = upgrade(bases[key])
         this.onChange(key)
       }
+      if (this.merge && bases) edit.merge = this.#rulesFor(patch)
+      edit.mayBeSent = true
     }
     let at = this.edits.map(({ sentAt }) => sentAt !== undefined).lastIndexOf(true) + 1
     for (const edit of edits) {
@@ -179,12 +251,11 @@ export class Pending {
     const pieces = patches.map((patch, i) => ({
       ...edit,
       patch,
-      lost: i === 0 ? edit.lost : undefined,
       piece: `${edit.piece ?? ''}-${i.toString(36)}`,
       sentAt: undefined,
     }))
     this.edits.splice(this.edits.indexOf(edit), 1, ...pieces)
-    edit.split = true
+    edit.replaced = true
   }
 
   remove(edit: Edit): void {
@@ -194,14 +265,21 @@ export class Pending {
 
   /**
    * Prepares to resend an edit that may have been applied, to a room that cannot detect duplicates. It drops the fields that were written
-   * in the room since the edit was sent, unless the room's value comes from one of the page's own `earlier` patches.
+   * in the room since the edit was sent, unless the room's value comes from one of the page's own `earlier` patches. A field with a rule
+   * stays, since it overwrites nothing.
    */
   dropOverwrittenFields(edit: Edit, earlier: Patch[]): void {
+    const laterFields = mapValues(edit.patch, (_, key) => {
+      const written = this.confirmed.writtenAfter(key, edit.sentAt!)
+      return pick(written, (name, value) => !earlier.some((patch) => equal(patch[key]?.[name], value)))
+    })
+    const isKept = (key: string) => edit.patch[key]!._exists === false && this.confirmed.get(key) && !isEmpty(laterFields[key]!)
+    const keptEntities = new Set(Object.keys(edit.patch).filter(isKept).map(entityOf))
     const kept: Patch = {}
     for (const [key, entry] of Object.entries(edit.patch)) {
-      const written = this.confirmed.writtenAfter(key, edit.sentAt!)
-      const later = pick(written, (name, value) => !earlier.some((patch) => equal(patch[key]?.[name], value)))
-      const rest = '_exists' in entry && !isEmpty(later) ? {} : pick(entry, (name) => !(name in later))
+      const later = laterFields[key]!
+      const isOutdated = entry._exists === false ? keptEntities.has(entityOf(key)) || !isEmpty(later) : entry._exists && !isEmpty(later)
+      const rest = isOutdated ? {} : pick(entry, (name) => !(name in later) || name in rulesOf(edit, key))
       if (!isEmpty(rest)) kept[key] = rest
       this.onChange(key)
     }
@@ -209,18 +287,18 @@ export class Pending {
   }
 
   /** Returns an entry of an edit as the room needs it now, or nothing if the room needs none. It throws like `view`. */
-  encode(edit: Edit, key: string, withDeltas: boolean): Fields | undefined {
+  encode(edit: Edit, key: string): Fields | undefined {
     const entry = edit.patch[key]!
-    const info = this.schema(key)
+    const def = this.schema(key)?.def
     const stored = this.confirmed.get(key)
-    const base = this.view(key, edit)
-    if (entry._exists === false && !base && !this.confirmed.components.has(key)) return undefined
-    if ('_exists' in entry || !info) return entry
-    if (isSingleton(key) && !stored) return { ...info.def.default(), ...base, ...entry }
-    const upgrade = stored && base ? upgradeFor(info.def, stored, base, entry) : {}
+    const before = this.view(key, edit)
+    if (entry._exists === false && !before && !this.confirmed.components.has(key)) return undefined
+    if ('_exists' in entry) return entry
+    if (def && isSingleton(key) && !stored) return { ...def.default(), ...before, ...entry }
+    const upgrade = def && stored && before ? upgradeFor(def, stored, before, entry) : {}
     const update = { ...upgrade, ...entry }
-    if (withDeltas && isEmpty(upgrade))
-      for (const name of info.buffers) if (name in entry) update[name] = deltaOf(base?.[name], entry[name])
+    for (const { field, rule, base, mine } of isEmpty(upgrade) ? fieldChangesOf(edit, key) : [])
+      if (kindOf(rule).isDelta && Array.isArray(before?.[field])) update[field] = deltaOf(base as unknown[], mine as unknown[])
     return update
   }
 }

@@ -1,223 +1,172 @@
-// Rebases the pending edits onto the room's current state. Each edit records the values that it has replaced, its `bases`.
-import { isBlock, placementFields, textFieldOf } from './editor/fields.js'
-import type { TextField } from './editor/fields.js'
-import { includesChanges, mergeText, stripMarkup } from './merge.js'
-import { equal, isEmpty, pick } from './patch.js'
+// The one step by which a change meets other people's: a three-way merge of each field that has a rule (kinds.ts). It serves the user's
+// changes to a screen that lags, the pending edits, and the steps of the undo history.
+import { kindOf, usableValue } from './kinds.js'
+import type { FieldRule, MergeRules } from './kinds.js'
+import { changedFields, componentNameOf, entityOf, equal, isEmpty, isSingleton, omit } from './patch.js'
 import type { Fields, Patch } from './patch.js'
-import type { Edit, Pending } from './pending.js'
 import type { Refusal } from './types.js'
 
-/** Returns a text without its void writes (see turns.ts), or undefined if the room's text has none. */
-type ValidText = (key: string) => string | undefined
-
-const wasSent = ({ sentAt }: Edit) => sentAt !== undefined
-
-/** Returns the edits of each key, in order. */
-function editsByKey(edits: Edit[]): Map<string, Edit[]> {
-  const chains = new Map<string, Edit[]>()
-  for (const edit of edits) for (const key in edit.patch) chains.set(key, [...(chains.get(key) ?? []), edit])
-  return chains
+export interface Change {
+  /** It has whole lists, so that it fits any later state of the room. */
+  patch: Patch
+  /**
+   * The values that the patch has replaced. A deleted component is here as a whole, with `_exists`. One that an undo has brought back
+   * is here as it came back, with `_exists: false`. Any other new component is missing. Release 0.6 stored no bases.
+   */
+  bases?: Patch
+  /** The rules of its components. */
+  merge?: MergeRules
+  /** The keys whose deletion is an undo. If such a component must stay, the user's own words still go. */
+  undone?: string[]
 }
 
-function setEntry(edit: Edit, key: string, entry: Fields): void {
-  if (isEmpty(entry)) delete edit.patch[key]
-  else edit.patch[key] = entry
-}
-
-/**
- * Drops the changes that these edits have made and then undone, so that they overwrite nobody's work. None of the edits may be in flight.
- */
-export function dropUndoneChanges(pending: Pending, edits: Edit[], validText: ValidText): void {
-  for (const [key, chain] of editsByKey(edits)) {
-    if (chain.some(({ lost }) => lost?.[key] !== undefined)) continue // it needs its ack, although the room's text has won
-    if (validText(key) !== undefined) continue // it replaces a void write
-    const before = chain.map(({ patch }) => patch[key])
-    const stored = pending.confirmed.get(key)
-    const mayHaveDeleted = !stored && chain.some(wasSent)
-    if (!mayHaveDeleted) dropUndoneDeletions(key, chain)
-    dropUndoneUpdates(
-      key,
-      chain.filter(({ patch }) => key in patch),
-      stored,
-    )
-    if (chain.some(({ patch }, i) => patch[key] !== before[i])) pending.onChange(key)
-  }
-}
-
-/** Turns a deletion and its undo into an update. */
-function dropUndoneDeletions(key: string, chain: Edit[]): void {
-  let deleted: Fields | undefined
-  let deletions: Edit[] = []
-  for (const edit of chain) {
-    const entry = edit.patch[key]!
-    const base = edit.bases?.[key]
-    if (base?._exists) deleted ??= base
-    if (entry._exists === false) deletions.push(edit)
-    if (!entry._exists) continue
-    if (deleted && base) {
-      const isOwn = (name: string) => name !== '_exists' && name !== '_version'
-      for (const deletion of deletions) delete deletion.patch[key]
-      edit.patch[key] = pick(entry, isOwn)
-      edit.bases![key] = pick(deleted, isOwn)
-    }
-    deleted = undefined
-    deletions = []
-  }
-}
-
-function dropUndoneUpdates(key: string, chain: Edit[], stored?: Fields): void {
-  if (chain.some(({ patch, bases }) => '_exists' in patch[key]! || !bases?.[key])) return
-  const first = Object.assign({}, ...chain.map(({ bases }) => bases![key]).reverse()) as Fields
-  const last = Object.assign({}, ...chain.map(({ patch }) => patch[key])) as Fields
-  const mayBeStored = (name: string) =>
-    !equal(stored?.[name], last[name]) && chain.some((edit) => wasSent(edit) && equal(edit.patch[key]![name], stored?.[name]))
-  const isReverted = (name: string) => !(name in last) || (equal(first[name], last[name]) && !mayBeStored(name))
-  const isPlace = (name: string) => chain[0]!.fromEditor && isBlock(key) && placementFields.includes(name)
-  const undone = Object.keys(last).filter((name) => (isPlace(name) ? placementFields.every(isReverted) : isReverted(name)))
-  if (undone.length > 0)
-    for (const edit of chain)
-      setEntry(
-        edit,
-        key,
-        pick(edit.patch[key]!, (name) => !undone.includes(name)),
-      )
-}
-
-/** Drops the moves into a frame that has been deleted, since their positions are relative to it. */
-export function dropMovesIntoDeletedFrames(pending: Pending, edits: Edit[]): void {
-  for (const edit of edits.filter(({ fromEditor }) => fromEditor)) {
-    const next = pending.edits[pending.edits.indexOf(edit) + 1]
-    for (const [key, entry] of Object.entries(edit.patch)) {
-      if (!isBlock(key) || '_exists' in entry || typeof entry.parentId !== 'string') continue
-      if (pending.tryView(`${entry.parentId}/block`, next) !== undefined) continue
-      setEntry(
-        edit,
-        key,
-        pick(entry, (name) => !placementFields.includes(name)),
-      )
-      pending.onChange(key)
-    }
-  }
-}
-
-/** One edit's change of a text. */
-interface TextChange {
-  edit: Edit
+/** The change of one field that has a rule. In a deletion, `mine` is undefined. */
+export interface FieldChange {
   key: string
-  field: TextField
-  base: string
-  mine: string
+  field: string
+  rule: FieldRule
+  base: unknown
+  mine: unknown
 }
 
-export function textChangesIn(edit: Edit): TextChange[] {
-  if (!edit.fromEditor) return []
-  return Object.entries(edit.patch).flatMap(([key, entry]) => {
-    const field = textFieldOf(key)
-    if (!field || '_exists' in entry) return []
-    const base = edit.bases?.[key]?.[field.name]
-    const mine = entry[field.name]
-    return typeof base === 'string' && typeof mine === 'string' ? [{ edit, key, field, base, mine }] : []
+/** Returns a component as it is without the change, or null if it cannot be read. */
+type Current = (key: string) => Fields | undefined | null
+
+export const rulesOf = ({ merge }: Pick<Change, 'merge'>, key: string): Record<string, FieldRule> => merge?.[componentNameOf(key)] ?? {}
+
+/** For a deletion, this returns the fields that can hold it up. */
+export function fieldChangesOf(change: Change, key: string): FieldChange[] {
+  const entry = change.patch[key] ?? {}
+  const bases = change.bases?.[key] ?? {}
+  return Object.entries(rulesOf(change, key)).flatMap(([field, rule]) => {
+    const kind = kindOf(rule)
+    const isChanged = entry._exists === false ? kind.hasUnseenWords !== undefined : kind.accepts(entry[field])
+    const hasBase = field in bases || '_exists' in entry
+    const base = usableValue(rule, bases[field])
+    return isChanged && hasBase && base !== undefined ? [{ key, field, rule, base, mine: entry[field] }] : []
   })
 }
 
-function setBase({ edit, key, field }: TextChange, base: string): void {
-  edit.bases![key] = { ...edit.bases![key], [field.name]: base }
+export const isConditional = ({ rule }: Pick<FieldChange, 'rule'>): boolean => !kindOf(rule).isDelta
+
+/** Reports whether a change adds a component that its user did not have. */
+export function isCreation({ patch, bases }: Change, key: string): boolean {
+  return patch[key]?._exists === true && (bases?.[key] === undefined || bases[key]._exists === false)
 }
 
-/** Groups the changes of texts into runs, in which each change is based on the result of the previous one. */
-function runsOf(edits: Edit[]): TextChange[][] {
-  const runs: TextChange[][] = []
-  for (const change of edits.flatMap(textChangesIn)) {
-    const run = runs.filter(([first]) => first!.key === change.key).at(-1)
-    if (run?.at(-1)!.mine === change.base) run.push(change)
-    else runs.push([change])
-  }
-  return runs
+/** Returns the value that a component has in the field of a change. */
+export const valueIn = (data: Fields | undefined, { field, rule, base }: FieldChange): unknown => usableValue(rule, data?.[field]) ?? base
+
+export const hasUnseenWords = (data: Fields, change: FieldChange): boolean =>
+  kindOf(change.rule).hasUnseenWords?.(change.base, valueIn(data, change)) ?? false
+
+export function setEntry({ patch }: Change, key: string, entry: Fields): void {
+  if (isEmpty(entry)) delete patch[key]
+  else patch[key] = entry
 }
 
-/**
- * Merges the room's changes of texts into the pending edits, also into those that are in flight. The room's text cannot build on an edit
- * that `isOnItsWay`, however alike the two are.
- */
-export function mergeTexts(pending: Pending, validText: ValidText, isOnItsWay: (edit: Edit) => boolean): void {
-  for (const run of runsOf(pending.edits)) {
-    const { edit, key, field, base } = run[0]!
-    const last = run.at(-1)!
-    const isFirst = pending.edits.find(({ patch }) => key in patch) === edit
-    const theirs = (isFirst ? validText(key) : undefined) ?? pending.tryView(key, edit)?.[field.name]
-    if (typeof theirs !== 'string' || theirs === base) continue
-    // The room's text continues the user's only if it has a text that this page has sent, perhaps with other people's changes on top.
-    const sent = run
-      .filter((change) => pending.mayBeSent(change.edit) && !isOnItsWay(change.edit))
-      .map((change) => change.edit.sentTexts?.[key] ?? { base, mine: change.mine })
-    if (sent.some(({ mine }) => mine === theirs)) continue // only an ack is missing
-    const isIn = (other: string, text: (typeof sent)[number]) =>
-      includesChanges(field.clean(text.base), text.mine, field.clean(other), field)
-    const stored = sent.reverse().find((text) => isIn(theirs, text) && !isIn(base, text))
-    const { text, hasConflict, lost } = mergeText(stored?.mine ?? field.clean(base), last.mine, field.clean(theirs), field)
-    for (const change of run) {
-      if (pending.mayBeSent(change.edit)) change.edit.sentTexts = { [key]: { base, mine: change.mine }, ...change.edit.sentTexts }
-      change.edit.patch[key] = { ...change.edit.patch[key], [field.name]: text }
-      setBase(change, change.edit === edit ? theirs : text)
-    }
-    if (hasConflict) last.edit.lost = { ...last.edit.lost, [key]: [last.edit.lost?.[key], lost].filter(Boolean).join('\n') }
-    pending.onChange(key)
-  }
+export function dropField(change: Change, { key, field }: FieldChange): void {
+  setEntry(change, key, omit(change.patch[key] ?? {}, field))
 }
 
-/**
- * Runs after an edit was acknowledged and has left the pending edits. If a text was merged while the edit was in flight, the edit has
- * overwritten the other change, so this adds an edit that restores it.
- */
-export function rebaseTextsAfterAck(pending: Pending, edit: Edit, sent: Patch, validText: ValidText): void {
-  const nextOf = (key: string) => pending.edits.flatMap(textChangesIn).find((change) => change.key === key)
-  for (const { key, field, mine } of textChangesIn(edit)) {
-    const stored = pending.confirmed.get(key)?.[field.name]
-    if (typeof stored !== 'string') continue
-    const valid = validText(key) ?? stored
-    const isLast = !pending.edits.some(({ patch }) => key in patch && ('_exists' in patch[key]! || field.name in patch[key]!))
-    if (isLast && stored === sent[key]?.[field.name] && (stored !== mine || stored !== valid))
-      pending.add({ [key]: { [field.name]: mine } })
-    const next = nextOf(key)
-    if (next) setBase(next, valid)
-  }
+export function setBase(change: Change, key: string, fields: Fields): void {
+  change.bases = { ...change.bases, [key]: { ...change.bases?.[key], ...fields } }
 }
 
-export function conflictOf(key: string, words: string): Refusal {
-  return { key, field: textFieldOf(key)?.name, rule: 'conflict', problem: 'someone else has changed the same sentence', words }
+/** Returns the user's words in a change, unless it has changed only their markup, as an editor may do when a text is merely opened. */
+export function typedWords({ rule, base, mine }: FieldChange): string | undefined {
+  const kind = kindOf(rule)
+  const words = mine === undefined ? undefined : kind.wordsOf?.(mine)
+  return words && words !== kind.wordsOf?.(base) ? words : undefined
 }
 
-/** Adds the user's words to the first refusal of each of the editor's texts. */
-export function withWords(edit: Edit, refusals: Refusal[]): Refusal[] {
-  if (!edit.fromEditor) return refusals
-  const reported = new Set<string>()
-  return refusals.map((refusal) => {
-    if (refusal.rule === 'html') return refusal // only markup was removed
-    const field = textFieldOf(refusal.key)
-    const text = field && edit.patch[refusal.key]?.[field.name]
-    if (!field || typeof text !== 'string' || !refusesText(refusal, field) || reported.has(refusal.key)) return refusal
-    reported.add(refusal.key)
-    const words = stripMarkup(text, field)
-    // The editor rewrites the markup of a text that is merely opened.
-    const base = edit.bases?.[refusal.key]?.[field.name]
-    const isUnchanged = typeof base === 'string' && stripMarkup(base, field) === words
-    return words && !isUnchanged ? { ...refusal, words } : refusal
-  })
+export function refusalOf(
+  { key, field, rule: fieldRule, base, mine }: FieldChange,
+  rule: string,
+  problem: string,
+  words?: string,
+): Refusal {
+  const refusal: Refusal = { key, field, rule, problem, values: { [field]: mine } }
+  if (words !== undefined) refusal.words = words
+  if (kindOf(fieldRule).isRelative) refusal.difference = Number(mine) - Number(base)
+  return refusal
 }
 
-const refusesText = ({ field }: Refusal, { name }: TextField) => !field || field === name
+const keysOfEntity = ({ patch }: Change, key: string) => Object.keys(patch).filter((other) => entityOf(other) === entityOf(key))
 
-/** Returns the words of an acknowledged edit that the room does not have, apart from the texts that it has `refused`. */
-export function lostWords(pending: Pending, edit: Edit, refused: Refusal[] = []): Refusal[] {
+/** Merges a change into the current components, in place. It returns the parts that have lost. */
+export function rebase(change: Change, current: Current): Refusal[] {
   const refusals: Refusal[] = []
-  for (const [key, words] of Object.entries(edit.lost ?? {})) {
-    refusals.push(conflictOf(key, words))
+  for (const key of Object.keys(change.patch)) {
+    const changes = fieldChangesOf(change, key).filter(isConditional)
+    const data = changes.length > 0 ? current(key) : null
+    if (data === null) continue
+    if (!data && !isSingleton(key)) {
+      if (!('_exists' in change.patch[key]!)) refusals.push(...dropUpdate(change, changes))
+      continue
+    }
+    if (data && isCreation(change, key)) turnIntoUpdates(change, key, current)
+    refusals.push(...rebaseEntry(change, key, data ?? {}))
+    if ('_exists' in (change.patch[key] ?? {})) continue
+    for (const merged of fieldChangesOf(change, key)) if (equal(merged.mine, merged.base)) dropField(change, merged)
   }
-  for (const { key, field, mine } of textChangesIn(edit)) {
-    if (pending.confirmed.get(key) || pending.edits.some(({ patch }) => key in patch)) continue
-    if (refused.some((refusal) => refusal.key === key && refusesText(refusal, field))) continue
-    const words = stripMarkup(mine, field)
-    if (words) refusals.push({ key, field: field.name, rule: 'deleted', problem: 'someone else has deleted the shape', words })
-  }
+  rebaseDeltas(change, current)
   return refusals
+}
+
+/** Merges only the changes that travel as deltas. That is right even if the room may have the change already. */
+export function rebaseDeltas(change: Change, current: Current): void {
+  for (const [key, entry] of Object.entries(change.patch)) {
+    const changes = '_exists' in entry ? [] : fieldChangesOf(change, key).filter((field) => !isConditional(field))
+    const data = changes.length > 0 && current(key)
+    if (data) for (const field of changes) mergeField(change, field, data, false)
+  }
+}
+
+/** Merges an update or a deletion into a component that exists. With `isUndo`, the entry restores earlier values. */
+export function rebaseEntry(change: Change, key: string, data: Fields, isUndo = false): Refusal[] {
+  const changes = fieldChangesOf(change, key)
+  if (change.patch[key]?._exists !== false) return changes.flatMap((field) => mergeField(change, field, data, isUndo) ?? [])
+
+  const written = changes.find((field) => hasUnseenWords(data, field))
+  if (!written) return []
+  for (const other of keysOfEntity(change, key)) if (change.patch[other]!._exists === false) delete change.patch[other]
+  if (isUndo || change.undone?.includes(key)) {
+    change.patch[key] = Object.fromEntries(changes.map(({ field, rule }) => [field, rule.blank]))
+    change.bases = { ...change.bases, [key]: Object.fromEntries(changes.map(({ field, base }) => [field, base])) }
+    rebaseEntry(change, key, data, true)
+  }
+  const problem = 'someone else has written in it, so it was not deleted'
+  return [{ key, field: written.field, rule: 'conflict', problem, values: { _exists: false }, words: '' }]
+}
+
+function mergeField(change: Change, fieldChange: FieldChange, data: Fields, isUndo: boolean): Refusal | undefined {
+  const { key, field, rule, base, mine } = fieldChange
+  const theirs = valueIn(data, fieldChange)
+  if (theirs === base) return undefined
+  setBase(change, key, { [field]: theirs }) // also for an equal list, so that the next comparison is quick
+  if (equal(theirs, base)) return undefined
+  const { value, conflict } = kindOf(rule).merge(base, mine, theirs, rule, isUndo)
+  change.patch[key] = { ...change.patch[key], [field]: value }
+  return conflict && refusalOf(fieldChange, 'conflict', conflict.problem, conflict.words)
+}
+
+/** Drops the changes to a component that someone has deleted, and returns those that had words. */
+function dropUpdate(change: Change, changes: FieldChange[]): Refusal[] {
+  for (const field of changes) dropField(change, field)
+  return changes.flatMap((field) => {
+    const words = typedWords(field)
+    return words ? [refusalOf(field, 'deleted', 'someone else has deleted it', words)] : []
+  })
+}
+
+/** The room has the entity that a change adds or brings back. Of its components, only what the user has changed is left. */
+function turnIntoUpdates(change: Change, key: string, current: Current): void {
+  for (const other of keysOfEntity(change, key)) {
+    if (!isCreation(change, other) || !current(other)) continue
+    const bases = omit(change.bases?.[other] ?? {}, '_exists')
+    for (const { field, base } of fieldChangesOf(change, other)) bases[field] = base
+    change.bases = { ...change.bases, [other]: bases }
+    setEntry(change, other, changedFields(bases, omit(change.patch[other]!, '_exists', '_version')))
+  }
 }

@@ -2,6 +2,15 @@
 import { changedFields, copyOf, equal, isSingleton, componentNameOf, pick } from './patch.js'
 import type { Fields } from './patch.js'
 
+export interface FieldDef {
+  type: string
+  /** The bytes of a string, or the elements of an array. */
+  maxLength?: number
+  /** The type of a number, such as `uint8`. */
+  btype?: string
+  elementDef?: FieldDef
+}
+
 /** The public part of a CanvasComponentDef or a CanvasSingletonDef. */
 export interface Def {
   name: string
@@ -9,7 +18,7 @@ export interface Def {
   isSingleton: boolean
   currentVersion: string | null
   migrations: { name: string; supersedes?: string; upgrade(data: Fields, from: unknown): Fields }[]
-  schema: Record<string, { def: { type: string; maxLength?: number } }>
+  schema: Record<string, { def: FieldDef }>
   default(): Fields
 }
 
@@ -19,7 +28,6 @@ export interface ComponentInfo {
   links: string[]
   /** The links that must form no cycle. */
   parents: string[]
-  buffers: string[]
 }
 
 /** Returns the definition of a key's component, if the application syncs such components. */
@@ -29,14 +37,12 @@ export function isParent(component: string, field: string, trees?: string[]): bo
   return trees?.includes(`${component}.${field}`) ?? /^parent(Id)?$/.test(field)
 }
 
-/** The lists of the components named `sentWhole` never travel as deltas. */
-export function schemaOf(defs: Def[], trees?: string[], sentWhole: string[] = []): Schema {
+export function schemaOf(defs: Def[], trees?: string[]): Schema {
   const infos = new Map<string, ComponentInfo>()
   for (const def of defs) {
     const ofType = (type: string) => Object.keys(pick(def.schema, (_, field) => field.def.type === type))
     const parents = ofType('ref').filter((field) => isParent(def.name, field, trees))
-    const buffers = sentWhole.includes(def.name) ? [] : ofType('buffer')
-    if (def.sync !== 'none') infos.set(def.name, { def, links: ofType('ref'), parents, buffers })
+    if (def.sync !== 'none') infos.set(def.name, { def, links: ofType('ref'), parents })
   }
   const invalidTree = trees?.find((tree) => ![...infos].some(([name, { parents }]) => parents.some((field) => tree === `${name}.${field}`)))
   if (invalidTree !== undefined)

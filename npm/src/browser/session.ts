@@ -1,18 +1,12 @@
 // The protocol on one socket: catch up, respond to a resync, and only then send the pending edits. docs/reference/protocol.md lists the
 // messages.
-import type { Connection } from './connection.js'
+import { EditSender } from './edit-sender.js'
+import type { Ack, EditSenderOwner } from './edit-sender.js'
 import type { Intervals, Unsent } from './pacer.js'
-import { isEmpty, splitPatch, sizeOf } from './patch.js'
-import type { Fields, Patch } from './patch.js'
-import { editIdOf } from './pending.js'
-import type { Edit, Pending } from './pending.js'
-import type { Presence } from './presence.js'
-import { dropUndoneChanges, dropMovesIntoDeletedFrames, lostWords, mergeTexts, rebaseTextsAfterAck, withWords } from './rebase.js'
+import { isEmpty, sizeOf, splitPatch } from './patch.js'
+import type { Patch } from './patch.js'
 import { migrate } from './schema.js'
 import type { StallDetector } from './stall.js'
-import { findCycle } from './world-writer.js'
-import { Turns, thisPage } from './turns.js'
-import type { Refusal } from './types.js'
 import { Timer } from './timers.js'
 
 /** The `session` message, which only a server with Weft's protocol additions sends. */
@@ -23,42 +17,37 @@ export interface SessionInfo {
   erased?: number
   receiptsFrom?: number
   timed?: boolean
+  conditions?: boolean
 }
 
-export interface Message extends SessionInfo, Intervals {
+export interface Message extends SessionInfo, Intervals, Ack {
   type: string
   clientId?: string
-  messageId: string
-  timestamp: number
   since: number
   count: number
   event: unknown
   documentPatches?: Patch[]
   ephemeralPatches?: Patch[]
-  /** In an ack, the patches that the room has applied, if they are not the patches that were sent. */
-  applied?: Patch[]
-  refused?: Refusal[]
   /** In a pong, whether it reports that a long message of the page is arriving. */
   receiving?: boolean
 }
 
-export interface SessionOwner {
-  readonly connection: Connection
-  readonly pending: Pending
-  readonly presence: Presence
-  /** Whether the pending edits outlast the tab. */
-  readonly storesEdits: boolean
+export interface SessionOwner extends EditSenderOwner {
   readonly stall?: StallDetector
   /** The size of the last resync response that the server has rejected as too long. */
   rejectedResyncSize: number
   /** Called after the whole confirmed state has been fetched again. */
   onReplaced(): void
   onJoined(): void
-  onRefused(refusals: Refusal[]): void
+  /** Called when edits begin to wait for a server with conditional edits. */
+  onNoConditions(problem: string): void
 }
 
-/** While this many edits await their acks, further changes are merged into one unsent edit. */
-const maxInFlight = 32
+const noConditions =
+  "the server has no conditional edits, without which this page's changes could overwrite other people's; they wait until every Weft node is of release 0.11 or later"
+
+/** In milliseconds. A cluster gets conditional edits when its last old node has left, and says so only in the answer to a `reconnect`. */
+const conditionsPollInterval = 2000
 
 export class Session {
   sessionInfo?: SessionInfo
@@ -72,12 +61,12 @@ export class Session {
   /** The pieces of the response to a resync. The first piece is in flight. */
   #resyncPieces?: Patch[]
   #messageCount = 0
-  readonly #inFlight = new Map<string, { edit: Edit; patches: Patch[]; isResend: boolean }>()
-  readonly #turns: Turns
-  readonly #nextTurn = new Timer()
+  readonly #edits: EditSender
+  readonly #conditionsPoll = new Timer()
+  #awaitsConditions = false
 
   constructor(readonly owner: SessionOwner) {
-    this.#turns = new Turns(owner.pending, () => owner.connection.platform.random())
+    this.#edits = new EditSender(owner, this)
     this.#requestChanges(owner.pending.confirmed.timestamp)
   }
 
@@ -111,7 +100,7 @@ export class Session {
     const { stall } = this.owner
     // A server that cannot save may still answer each new join, which brings an edit no nearer to its ack.
     const answersJoin = !this.live && ['session', 'resync', 'synced'].includes(type) && !this.#awaitsAck
-    if (answersJoin || receiving || (type === 'ack' && this.#inFlight.has(messageId))) stall?.onProgress()
+    if (answersJoin || receiving || (type === 'ack' && this.#edits.isInFlight(messageId))) stall?.onProgress()
     else if (type === 'pong') stall?.onPong()
     else if (documentPatches && this.live) stall?.onBroadcast()
   }
@@ -121,49 +110,47 @@ export class Session {
     this.#noteProgress(m)
     if (m.ephemeralPatches) presence.receive(m.ephemeralPatches)
     if (m.documentPatches && this.live) {
-      this.#turns.onWrite(m.documentPatches, m.clientId)
+      if (m.clientId) this.#edits.turns.onOthersWrite(m.documentPatches)
       pending.confirmed.apply(m.documentPatches, m.timestamp, !m.clientId)
-      mergeTexts(pending, this.#turns.validText, this.#isOnItsWay)
+      this.#edits.merge()
     } else if (m.documentPatches && !m.clientId) {
       this.#missed.push(...m.documentPatches)
     }
     switch (m.type) {
       case 'session':
         this.sessionInfo = m
+        this.#awaitsConditions &&= !m.conditions
         this.#missed = []
         return presence.resendAll() // the room has dropped the presence that the earlier rights did not allow
       case 'resync':
         this.live = false
-        this.#turns.reset()
         this.#agreedUpTo = m.since
         return
       case 'synced':
         return this.live ? connection.resetTimeout() : this.#onSynced(m.timestamp)
-      case 'clientCount':
-        this.#turns.hasOtherSessions = m.count > 1
-        return
       case 'pong':
         return connection.resetTimeout()
       case 'ack':
-        return this.#onAck(m)
+        return this.#edits.onAck(m)
       case 'version-mismatch':
         return connection.stop('old-build')
     }
   }
 
   #onSynced(timestamp: number): void {
-    this.#turns.onSynced(this.#missed)
     const { pending, presence, connection } = this.owner
     const { confirmed } = pending
     if (this.#refetchingAfter || !confirmed.timestamp) {
       confirmed.replace(this.#missed, timestamp, this.#agreedUpTo ?? Infinity, this.#refetchingAfter ?? [])
       // The page's own resync response must not count as a write that came after its edits.
-      if (this.#agreedUpTo !== undefined) for (const edit of pending.edits) edit.sentAt &&= timestamp
+      // The room has lost the receipts of the changes that pages have brought back.
+      for (const edit of pending.edits)
+        if (this.#agreedUpTo !== undefined && edit.sentAt !== undefined) Object.assign(edit, { sentAt: timestamp, unreceipted: true })
       this.owner.onReplaced()
     } else if (this.#agreedUpTo !== undefined) {
       return this.#sendResyncResponse(this.#agreedUpTo)
     } else {
-      confirmed.inexact ||= this.#isErased(confirmed.timestamp)
+      confirmed.inexact ||= this.isErased(confirmed.timestamp)
       confirmed.apply(this.#missed, timestamp, true)
       if (confirmed.inexact) return this.#refetch()
     }
@@ -171,25 +158,11 @@ export class Session {
     this.#missed = []
     this.#agreedUpTo = this.#resyncPieces = this.#refetchingAfter = undefined
     this.live = true
-    this.#rebase()
+    this.#edits.rebase()
+    if (!this.live) return
     presence.resendAll()
     connection.markJoined()
     this.owner.onJoined()
-  }
-
-  #rebase(): void {
-    const { pending } = this.owner
-    const waiting = pending.edits.filter((edit) => !this.#inFlight.has(editIdOf(edit)))
-    if (waiting.length === 0) return
-    dropUndoneChanges(pending, waiting, this.#turns.validText)
-    dropMovesIntoDeletedFrames(pending, waiting)
-    mergeTexts(pending, this.#turns.validText, this.#isOnItsWay)
-  }
-
-  /** Reports whether the room has yet to apply an edit that was sent. Its ack would have come before any later change. */
-  readonly #isOnItsWay = (edit: Edit): boolean => {
-    const { pending } = this.owner
-    return this.#inFlight.get(editIdOf(edit))?.isResend === false && edit.tab === pending.tab && !pending.isSealed(edit)
   }
 
   /** Sends the next piece of the resync response. The room accepts one piece for each `reconnect`. */
@@ -232,137 +205,42 @@ export class Session {
     this.#requestChanges(0)
   }
 
-  #isErased(timestamp: number): boolean {
+  /** Replaces a confirmed state that an ack has contradicted. */
+  fetchDocument(): void {
+    this.live = false
+    this.#refetch()
+  }
+
+  isErased(timestamp: number): boolean {
     return timestamp > 0 && timestamp < (this.sessionInfo?.erased ?? 0)
   }
 
-  #onAck({ messageId, timestamp, applied, refused }: Message): void {
-    const sent = this.#inFlight.get(messageId)
-    if (!sent) return
-    const { pending, connection } = this.owner
-    this.#inFlight.delete(messageId)
-    connection.resetTimeout()
-    if (this.live) this.#turns.onWrite(applied ?? sent.patches, thisPage)
-    if (this.live) pending.confirmed.apply(applied ?? sent.patches, timestamp)
-    pending.remove(sent.edit)
-    if (this.live) rebaseTextsAfterAck(pending, sent.edit, sent.patches[0]!, this.#turns.validText)
-    if (refused) this.owner.onRefused(withWords(sent.edit, refused))
-    const wasStoredBefore = sent.isResend && applied?.length === 0 && !refused
-    if (!wasStoredBefore) this.owner.onRefused(lostWords(pending, sent.edit, refused))
+  awaitConditions(): void {
+    if (!this.#conditionsPoll.isSet)
+      this.#conditionsPoll.set(conditionsPollInterval, () => this.live && this.#requestChanges(this.owner.pending.confirmed.timestamp))
+    if (this.#awaitsConditions) return
+    this.#awaitsConditions = true
+    this.owner.onNoConditions(noConditions)
   }
 
   get unsent(): Unsent | undefined {
-    const { pending, presence } = this.owner
-    return pending.edits.some((edit) => !this.#inFlight.has(editIdOf(edit))) ? 'edits' : presence.unsent
+    return this.#edits.hasUnsent ? 'edits' : this.owner.presence.unsent
   }
 
   /** Sends the edits and the presence that are waiting, and reports whether there were any. */
   flush(all = false): boolean {
     if (!this.live) return false
-    const { pending, presence, connection } = this.owner
-    const count = this.#messageCount
-    const earlier: Patch[] = []
-    this.#rebase()
-    for (const edit of pending.edits) {
-      const messageId = editIdOf(edit)
-      const isResend = edit.sentAt !== undefined
-      const original = edit.patch
-      if (this.#inFlight.has(messageId)) continue
-      if (this.#inFlight.size >= maxInFlight && !all && !isResend) break
-      if (!all && !isResend && this.#awaitsTurn(edit)) break
-      if (this.#isErased(edit.madeAt)) {
-        this.#rejectEdit(edit, 'erased')
-        continue
-      }
-      if (isResend && (!this.sessionInfo || edit.unreceipted || edit.sentAt! < (this.sessionInfo.receiptsFrom ?? 0)))
-        pending.dropOverwrittenFields(edit, earlier)
-      earlier.push(original)
-      const patch = this.#encode(edit)
-      if (!patch) {
-        connection.stop('old-build', 'a newer build has changed a component that this page has edited')
-        return false
-      }
-      if (isEmpty(patch)) {
-        pending.remove(edit)
-        continue
-      }
-      edit.sentAt ??= pending.confirmed.timestamp
-      // The room may still have the first form of a resent edit.
-      if (!isResend) delete edit.sentTexts
-      edit.unreceipted ||= !this.sessionInfo
-      const patches = this.#turns.patchesOf(edit, JSON.parse(JSON.stringify(patch)) as Patch)
-      this.#inFlight.set(messageId, { edit, patches, isResend })
-      this.#messageCount++
-      connection.send({
-        type: 'patch',
-        messageId,
-        documentPatches: patches,
-        ephemeralPatches: isResend ? undefined : presence.takeUnsent(),
-      })
-    }
-    const ephemeralPatches = presence.takeUnsent()
-    if (ephemeralPatches) connection.send({ type: 'patch', messageId: `p${++this.#messageCount}`, ephemeralPatches })
-    return this.#messageCount > count
+    const hasSentEdits = this.#edits.flush(all)
+    const ephemeralPatches = this.live ? this.owner.presence.takeUnsent() : undefined
+    if (ephemeralPatches) this.owner.connection.send({ type: 'patch', messageId: `p${++this.#messageCount}`, ephemeralPatches })
+    return hasSentEdits || ephemeralPatches !== undefined
   }
 
-  #awaitsTurn(edit: Edit): boolean {
-    const wait = this.#turns.delayFor(edit)
-    if (wait > 0) this.#nextTurn.set(Math.ceil(wait), () => this.flush())
-    return wait > 0
-  }
-
-  /** Returns an edit's patch for the wire, or undefined if the edit must wait for a reload, which loads a build that can migrate it. */
-  #encode(edit: Edit): Patch | undefined {
-    const patch: Patch = {}
-    // The room may skip a resent edit, so no delta can build on it.
-    const withDeltas = ![...this.#inFlight.values()].some(({ isResend }) => isResend)
-    for (const key of Object.keys(edit.patch)) {
-      let entry: Fields | undefined
-      try {
-        this.#dropCycles(edit, key)
-        entry = this.owner.pending.encode(edit, key, withDeltas)
-      } catch {
-        if (edit.tab === this.owner.pending.tab && this.owner.storesEdits) return undefined
-        this.owner.onRefused([{ key, rule: 'version' }])
-      }
-      if (entry && !isEmpty(entry)) patch[key] = entry
-    }
-    return patch
-  }
-
-  /** An undo or offline work may close a cycle, which a room without rules would store. */
-  #dropCycles(edit: Edit, key: string): void {
-    const { pending } = this.owner
-    for (const field of pending.schema(key)?.parents ?? []) {
-      const entry = edit.patch[key]!
-      const next = pending.edits[pending.edits.indexOf(edit) + 1]
-      if (!entry[field] || !findCycle(key, field, (key) => pending.view(key, next))) continue
-      edit.patch[key] = entry._exists ? { ...entry, [field]: null } : {} // its position is relative to the new parent
-      pending.onChange(key)
-      this.owner.onRefused([{ key, field, rule: 'tree' }])
-    }
-  }
-
-  /** Splits or rejects a message that has made the server close the socket, because resending it would close every later socket too. */
   onClose(code: number, text: string): void {
-    const sent = [...this.#inFlight.values()]
+    const response = code === 1009 ? this.#resyncPieces?.[0] : undefined
     this.live = false
-    this.#nextTurn.clear()
-    if (code === 1008 && sent[0] && /^(documentPatches|document is full|(a|the) buffer delta)/.test(text))
-      this.#rejectEdit(sent[0].edit, 'limit', text)
-    if (code !== 1009) return
-    const response = this.#resyncPieces?.[0]
-    const [largest] = sent.sort((a, b) => sizeOf(b.patches[0]!) - sizeOf(a.patches[0]!))
+    this.#conditionsPoll.clear()
     if (response) this.owner.rejectedResyncSize = sizeOf(response)
-    if (response || !largest) return
-    const pieces = splitPatch(largest.edit.patch, sizeOf(largest.edit.patch))
-    if (pieces.length > 1) this.owner.pending.split(largest.edit, pieces)
-    else this.#rejectEdit(largest.edit, 'limit', text)
-  }
-
-  #rejectEdit(edit: Edit, rule: string, problem?: string): void {
-    this.owner.pending.remove(edit)
-    const refusals = Object.keys(edit.patch).map((key) => ({ key, rule, problem }))
-    this.owner.onRefused(rule === 'erased' ? refusals : withWords(edit, refusals))
+    this.#edits.onClose(response ? 0 : code, text)
   }
 }

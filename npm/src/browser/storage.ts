@@ -15,6 +15,7 @@ import { copyOf } from './patch.js'
 import type { Fields } from './patch.js'
 import { editIdOf } from './pending.js'
 import type { Edit, Pending } from './pending.js'
+import { upgradeEdits } from './stored-edits.js'
 import type { Refusal } from './types.js'
 
 export async function storedEdits(disk: Disk, prefix: string): Promise<Edit[]> {
@@ -26,8 +27,14 @@ export interface LostWords {
   refusals: Refusal[]
 }
 
+/** Release 0.10 stored no `values`. */
+function lostWordsIn(stored: unknown): LostWords {
+  const { time, refusals } = stored as LostWords
+  return { time, refusals: refusals.map(({ values = {}, ...refusal }) => ({ ...refusal, values })) }
+}
+
 export async function storedLostWords(disk: Disk, prefix: string): Promise<LostWords[]> {
-  return (await disk.read(`${prefix}lost/`)).map(([, lost]) => lost as LostWords)
+  return (await disk.read(`${prefix}lost/`)).map(([, lost]) => lostWordsIn(lost))
 }
 
 export class Storage {
@@ -96,11 +103,12 @@ export class Storage {
       for (const tab of tabs) if (!(await this.locks.tryAcquire(tab))) tabs.delete(tab)
       const abandoned = tabs.size > 0 ? await this.#editsOfOthers() : [] // with the last writes of those tabs
       abandoned.sort((a, b) => a.number - b.number)
-      for (const tab of tabs)
-        this.#adoptTab(
-          tab,
-          abandoned.filter((edit) => edit.tab === tab),
-        )
+      for (const tab of tabs) {
+        const edits = abandoned.filter((edit) => edit.tab === tab)
+        const lost = upgradeEdits(edits)
+        this.#adoptTab(tab, edits)
+        if (lost.length > 0) await this.saveLostWords(lost, tab)
+      }
     } finally {
       await this.#syncLocks()
     }
@@ -126,14 +134,14 @@ export class Storage {
   }
 
   /** Keeps refused words for the next tab that has the board open. */
-  saveLostWords(refusals: Refusal[]): Promise<void> {
-    return this.disk.write([[`${this.prefix}lost/${this.pending.tab}`, { time: Date.now(), refusals } satisfies LostWords]])
+  saveLostWords(refusals: Refusal[], tab = this.pending.tab): Promise<void> {
+    return this.disk.write([[`${this.prefix}lost/${tab}`, { time: Date.now(), refusals } satisfies LostWords]])
   }
 
   /** Offers the kept words to `report`, and deletes them if it returns true. */
   async takeLostWords(report: (refusals: Refusal[]) => boolean): Promise<void> {
     for (const [key, lost] of await this.disk.read(`${this.prefix}lost/`)) {
-      if (report((lost as LostWords).refusals)) await this.disk.write([[key]])
+      if (report(lostWordsIn(lost).refusals)) await this.disk.write([[key]])
     }
   }
 
@@ -163,15 +171,15 @@ export class Storage {
    */
   #takeEditWrites(): Writes {
     const writes: Writes = []
+    for (const edit of this.#stored.keys()) if (edit.replaced) this.#markObsolete(edit)
     for (const edit of this.pending.edits) {
       const old = this.#stored.get(edit)
-      if (old?.number === edit.number && old.sentAt === edit.sentAt && old.unreceipted === edit.unreceipted) continue
+      if (old && (['number', 'sentAt', 'unreceipted', 'sealed'] as const).every((name) => old[name] === edit[name])) continue
       this.#markObsolete(edit)
       this.#stored.set(edit, { ...edit })
       this.#obsolete.delete(this.#keyOf(edit))
       writes.push([this.#keyOf(edit), copyOf(edit)])
     }
-    for (const edit of this.#stored.keys()) if (edit.split) this.#markObsolete(edit)
     for (const key of this.#obsolete) writes.push([key])
     return writes
   }
@@ -191,7 +199,7 @@ export class Storage {
   /** Writes the confirmed document, and with it deletes the edits that are no longer pending. */
   async saveCopy(): Promise<void> {
     // An edit that finishes later may have a write queued behind this transaction, which would bring it back.
-    const finished = [...this.#stored].filter(([edit]) => !edit.split && !this.pending.edits.includes(edit))
+    const finished = [...this.#stored].filter(([edit]) => !edit.replaced && !this.pending.edits.includes(edit))
     if (!this.copy.isStale && finished.length === 0) return
     let writes: Writes = []
     await this.disk.update(`${this.copy.prefix}head`, (head) => {

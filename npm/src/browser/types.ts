@@ -4,6 +4,19 @@ import type { Token } from './tokens.js'
 
 export type { Reason, Token }
 
+/**
+ * What happens when two changes of a field cross.
+ *
+ * - `text`: both stay, unless they are in the same words of a string.
+ * - `set`: an array has the room's elements, with the user's additions and without the user's removals.
+ * - `counter`: the user's difference is added to the room's number.
+ * - `last`: the last write wins.
+ */
+export type MergeKind = 'text' | 'set' | 'counter' | 'last'
+
+/** By `component.field`. */
+export type MergeOption = Record<`${string}.${string}`, MergeKind>
+
 export interface Options {
   /** Where browsers reach Weft, such as `wss://canvas.example.com/?build=12`. */
   url: string
@@ -22,11 +35,16 @@ export interface Options {
   tokenInUrl?: boolean | undefined
   /** The links that must form no cycle, such as `block.parentId`. By default, every `field.ref()` named `parent` or `parentId`. */
   trees?: string[] | undefined
+  /**
+   * How the changes of a field are merged, such as `{ 'note.text': 'text' }`. Of the other fields, a string that may hold over 64 bytes and an
+   * array of strings are never overwritten unseen: the room's value stays, and `refused` has the user's. Otherwise the last write wins.
+   */
+  merge?: MergeOption | undefined
   /** Scales the editor's photos down to so many pixels on their longer side before their upload. */
   maxPhotoSide?: number | undefined
 }
 
-export interface SendOptions extends Pick<Options, 'url' | 'anySubject' | 'clientId' | 'tokenInUrl' | 'trees'> {
+export interface SendOptions extends Pick<Options, 'url' | 'anySubject' | 'clientId' | 'tokenInUrl' | 'trees' | 'merge'> {
   user: string
   /** Returns a token for one of the user's rooms. */
   getToken: (room: string) => ReturnType<Options['getToken']>
@@ -104,7 +122,11 @@ export interface Refusal {
   /** The name of one of the server's rules, or `readonly`, `limit`, `erased`, `version`, `filter`, `length`, `conflict` or `deleted`. */
   rule: string
   problem?: string
-  /** For a text of the editor, the user's words that the board does not have, as plain text. Show them for copying. It is empty if a deletion has lost a conflict. */
+  /** The fields that were not taken, with the user's values. A deletion has `_exists: false`. It is empty for a file, and after an erasure. */
+  values: Record<string, unknown>
+  /** For a conflict of a `counter`, what the user had added to it. */
+  difference?: number
+  /** For a merged or guarded text, the user's words that the board does not have, as plain text. Show them for copying. It is empty if a deletion has lost a conflict. */
   words?: string
 }
 

@@ -8,6 +8,7 @@ import { storedUploads } from './files/outbox.js'
 import { RemoteFiles } from './files/remote.js'
 import { Connection, socketUrlOf } from './connection.js'
 import { Locks } from './locks.js'
+import type { MergeRules } from './kinds.js'
 import { componentNameOf } from './patch.js'
 import { Pending } from './pending.js'
 import type { Edit } from './pending.js'
@@ -42,6 +43,8 @@ export class UnsentWorkSender implements SessionOwner {
     disk: Disk,
     readonly board: StoredBoard,
     readonly options: SendOptions,
+    /** Applies the option `merge` to the rules of an edit. */
+    readonly withOverrides: (stored?: MergeRules) => MergeRules,
   ) {
     const confirmed = new Confirmed((key) => this.#storage.copy.markDirty(key))
     this.pending = new Pending(
@@ -78,6 +81,7 @@ export class UnsentWorkSender implements SessionOwner {
     const { signal } = this.options
     const abort = () => this.connection.stop(undefined, 'the signal has ended the attempt')
     await this.#storage.load(() => true)
+    for (const edit of this.pending.edits) if (edit.bases) edit.merge = this.withOverrides(edit.merge)
     const problem = await new Promise<string | undefined>((resolve) => {
       this.#finish = resolve
       signal?.addEventListener('abort', abort)
@@ -88,10 +92,14 @@ export class UnsentWorkSender implements SessionOwner {
     signal?.removeEventListener('abort', abort)
     this.#lifetime.abort()
     this.connection.stop('left')
-    if (this.lostWords.length > 0) await this.#storage.saveLostWords(this.lostWords) // before their edits are deleted
-    await this.#storage.saveEdits()
+    await this.#saveEdits()
     await this.#storage.saveCopy()
     return problem
+  }
+
+  async #saveEdits(): Promise<void> {
+    if (this.lostWords.length > 0) await this.#storage.saveLostWords(this.lostWords) // before their edits are deleted
+    await this.#storage.saveEdits()
   }
 
   #onTabEvent(event: TabEvent): void {
@@ -133,9 +141,9 @@ export class UnsentWorkSender implements SessionOwner {
       }
       const refusal = await sendStoredUpload(remote, upload, this.#session!.sessionInfo?.erased)
       const key = setUploadState(pending, upload.id, refusal ? 'failed' : 'complete') ?? ''
-      await this.#storage.saveEdits()
+      await this.#saveEdits()
       await disk.write([[`${prefix}uploads/${upload.key}`]])
-      if (refusal) this.onRefused([{ key, file: upload.id, rule: refusal.rule!, problem: refusal.message }])
+      if (refusal) this.onRefused([{ key, file: upload.id, rule: refusal.rule!, problem: refusal.message, values: {} }])
       this.#advance()
     }
     this.#uploads = 'sent'
@@ -147,7 +155,8 @@ export class UnsentWorkSender implements SessionOwner {
   }
 
   onJoined(): void {
-    this.pending.seedEmptyRoom(this.pending.edits.find(({ initialState }) => initialState)?.initialState ?? {})
+    const { initialState = {}, merge } = this.pending.edits.find(({ initialState }) => initialState) ?? {}
+    this.pending.seedEmptyRoom(initialState, merge)
     if (!this.pending.edits.some((edit) => this.#needsDefinitions(edit))) return
     this.#finish('conflict: open the board to send this work')
     this.connection.stop()
@@ -162,6 +171,10 @@ export class UnsentWorkSender implements SessionOwner {
       const parents = Object.keys(entry).filter((field) => isParent(name, field, this.options.trees))
       return migrates || parents.some((field) => findCycle(key, field, (other) => this.pending.view(other)))
     })
+  }
+
+  onNoConditions(problem: string): void {
+    this.#finish(`server: ${problem}`)
   }
 
   onRefused(refusals: Refusal[]): void {

@@ -5,6 +5,7 @@ import { UnsentWorkSender } from './unsent-sender.js'
 import { isUnavailable } from './disk.js'
 import { storedUploads } from './files/outbox.js'
 import { validateAccess } from './connection.js'
+import { overridesOf } from './merge-rules.js'
 import type { Platform } from './platform.js'
 import { storedEdits, storedLostWords } from './storage.js'
 import type { Refusal, SendOptions, UnsentWork } from './types.js'
@@ -84,9 +85,10 @@ export async function sendUnsent(platform: Platform, options: SendOptions): Prom
   if (options.signal && !options.signal.addEventListener)
     throw new TypeError('weft: signal must be an AbortSignal, such as AbortSignal.timeout(30_000)')
   validateAccess('sendUnsentWork', options)
+  const withOverrides = overridesOf('sendUnsentWork', options.merge)
   async function deliver(room: string, lostWords: Refusal[]) {
     const disk = await openWatchedDisk(platform)
-    const sender = new UnsentWorkSender(platform, disk, { user, room, prefix: keyPrefixOf(user, room) }, options)
+    const sender = new UnsentWorkSender(platform, disk, { user, room, prefix: keyPrefixOf(user, room) }, options, withOverrides)
     return sender.send().finally(() => {
       disk.close()
       lostWords.push(...sender.lostWords)

@@ -81,7 +81,7 @@ export async function openTab({ browser = newBrowser(), build = components, init
     /** Opens the socket and answers each reconnect. Without a greeting, the server is of release 0.4. */
     async join(patch = template, timestamp = 1, greeting: object | null = {}) {
       for (fire('open'); client.connection.state !== 'joined'; hear({ type: 'synced', timestamp })) {
-        if (greeting) hear({ type: 'session', canWrite: true, ...greeting })
+        if (greeting) hear({ type: 'session', canWrite: true, conditions: true, ...greeting })
         hear({ type: 'patch', clientId: '', documentPatches: [patch], timestamp })
       }
       await pass(50)

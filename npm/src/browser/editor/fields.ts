@@ -1,38 +1,60 @@
 // The editor's fields that need more care than "the later value wins".
-import type { TextKind } from '../merge.js'
+import type { MergeRules } from '../kinds.js'
 import { componentNameOf } from '../patch.js'
 import type { Def } from '../schema.js'
-import { cleanHtml } from './html.js'
+
+export const isEditorStore = (defs: Def[]): boolean => ['block', 'text', 'held'].every((name) => defs.some((def) => def.name === name))
 
 /** Without its editor, the module would call a board saved while its words and photos are only on the screen. */
 export function validateEditor(editor: unknown, defs: Def[]): void {
-  if (editor || editor === null || !['block', 'text', 'held'].every((name) => defs.some((def) => def.name === name))) return
+  if (editor || editor === null || !isEditorStore(defs)) return
   throw new TypeError(
     "weft: this store has the components of Woven Canvas, so connect() needs the option editor: pass onReady's editor, or null where there is none, as in a test or a worker",
   )
 }
 
-/** These components are always sent whole, because the deltas of two arrow routes would mix into a route that nobody has drawn. */
-export const componentsWithoutDeltas = ['elbowArrow']
+/** Reports whether a component is one of the editor's that have long strings or buffers. */
+export const isEditorComponent = (name: string): boolean =>
+  ['asset', 'elbowArrow', 'embed', 'frame', 'image', 'layer', 'penStroke', 'shape', 'text'].includes(name)
 
-export interface TextField extends TextKind {
-  name: string
-  /** Returns a text of the room as the user sees it, and so as the user's changes build on it. */
-  clean: (text: string) => string
+/** The deltas of two arrow routes would mix into a route that nobody has drawn. */
+export const isSentWhole = (component: string): boolean => component === 'elbowArrow'
+
+/** The fields that people type. */
+export const editorRules: MergeRules = {
+  text: { content: { kind: 'html', blank: '', max: 10_000 } },
+  frame: { label: { kind: 'text', blank: 'Frame', max: 128 } },
 }
 
-const textFields = new Map<string, TextField>([
-  ['text', { name: 'content', isHtml: true, maxBytes: 10_000, clean: cleanHtml }],
-  ['frame', { name: 'label', isHtml: false, maxBytes: 128, clean: (text) => text }],
-])
+export interface TextField {
+  name: string
+  isHtml: boolean
+  maxBytes: number
+}
 
 /** Returns the field of a component that people type. */
-export const textFieldOf = (key: string): TextField | undefined => textFields.get(componentNameOf(key))
+export function textFieldOf(key: string): TextField | undefined {
+  const [name, rule] = Object.entries(editorRules[componentNameOf(key)] ?? {})[0] ?? []
+  return name === undefined ? undefined : { name, isHtml: rule!.kind === 'html', maxBytes: rule!.max! }
+}
 
 export const isBlock = (key: string): boolean => componentNameOf(key) === 'block'
 
-/** The fields of a block that are one value, because a position is relative to the parent. */
+/** A position is relative to the parent. */
 export const placementFields = ['parentId', 'position']
+
+const channels = ['Red', 'Green', 'Blue', 'Alpha']
+
+/** By component, the fields that are one value. Two people's changes of their parts would mix into a value that nobody has chosen. */
+const fieldGroups = new Map([
+  ['block', [placementFields]],
+  ['color', [channels.map((channel) => channel.toLowerCase())]],
+  ['shape', ['stroke', 'fill'].map((part) => channels.map((channel) => part + channel))],
+])
+
+/** Returns the fields that change together with one, including that one. */
+export const fieldGroupOf = (key: string, field: string): string[] =>
+  fieldGroups.get(componentNameOf(key))?.find((group) => group.includes(field)) ?? [field]
 
 /** The editor locks the shapes that its user has selected with this component of presence. */
 export const isSelectionLock = (key: string): boolean => componentNameOf(key) === 'held'

@@ -18,6 +18,8 @@ export interface Host {
   /** Returns the keys of the components that link to an entity. */
   referrersOf(id: string): Iterable<string>
   redraw(key: string): void
+  /** Records the values on which the user's next change of a component builds. */
+  beforeShow(key: string, data: Fields): void
   /** Applies an edit without adding it to the undo history. */
   edit(patch: Patch): void
   /** Captures the user's changes now, without waiting for a frame. If the user `isLeaving` a text, that includes an input method's unfinished word. */

@@ -112,6 +112,7 @@ export class ImageInput {
       file: file.name,
       rule: 'fileType',
       problem: `"${file.name}" is not an image that this browser can show`,
+      values: {},
     })
     return false
   }

@@ -1,11 +1,12 @@
 // All that the module knows of the Woven Canvas editor. A client with the option `editor` calls it at each step of a frame.
 // docs/reference/editor-faults.md lists the faults of the editor that this folder works around.
 import type { Files } from '../files/index.js'
-import { isEmpty, pick } from '../patch.js'
+import { wordsOf } from '../merge.js'
+import { isEmpty, mapValues, pick } from '../patch.js'
 import type { Fields, Patch } from '../patch.js'
 import { Arrows } from './arrows.js'
 import { Composition } from './composition.js'
-import { isBlock, placementFields, textFieldOf } from './fields.js'
+import { fieldGroupOf, textFieldOf } from './fields.js'
 import { FrameGuard } from './guard.js'
 import type { FrameLoop } from './guard.js'
 import { HiddenFrames } from './hidden-frames.js'
@@ -20,7 +21,6 @@ import { ignorePalm } from './palm.js'
 import { updateQueries } from './queries.js'
 import { sanitize } from './sanitize.js'
 import { Selection } from './selection.js'
-import { Texts } from './texts.js'
 import { Titles } from './titles.js'
 import { Typing } from './typing.js'
 
@@ -33,7 +33,6 @@ export class WovenEditor {
   readonly #images?: Images
   readonly #orphans: Orphans
   readonly #selection: Selection
-  readonly #texts: Texts
   readonly #titles?: Titles
   readonly #typing?: Typing
   /** It is reported in the first frame, by when the application has added its listeners. */
@@ -60,7 +59,6 @@ export class WovenEditor {
     this.#composition = new Composition(host)
     this.#orphans = new Orphans(host)
     this.#selection = new Selection(host)
-    this.#texts = new Texts(host)
     if (!root) return
     root.addEventListener('keydown', (event) => this.#selection.onKeyDown(event), { signal, capture: true })
     ignorePalm(root, signal)
@@ -102,20 +100,28 @@ export class WovenEditor {
 
   /** Splits the world's changes into the user's own and those derived from them. All others are not sent now. */
   classify(changes: Patch): { userChanges: Patch; derivedChanges: Patch } {
-    this.#texts.endStepBefore(changes)
+    this.#endStepBeforeDeletion(changes)
     this.#imageInput?.onChanges(changes)
     const typed = this.#typing?.classify(changes) ?? changes
     const { userChanges, derivedChanges } = this.#arrows.classify(this.#images?.classify(typed) ?? typed)
-    return { userChanges: this.#withFullPlacement(userChanges), derivedChanges: this.#withFullPlacement(derivedChanges) }
+    return { userChanges: this.#withWholeGroups(userChanges), derivedChanges: this.#withWholeGroups(derivedChanges) }
   }
 
-  #withFullPlacement(changes: Patch): Patch {
-    const result = { ...changes }
-    for (const [key, entry] of Object.entries(changes)) {
-      if (!isBlock(key) || !placementFields.some((name) => name in entry)) continue
-      result[key] = { ...pick(this.host.world.state[key] ?? {}, (name) => placementFields.includes(name)), ...entry }
+  /** Ends the undo step before a deletion of words that were typed in it. Otherwise the undo would bring the shape back without them. */
+  #endStepBeforeDeletion(changes: Patch): void {
+    const { world } = this.host
+    for (const [key, { _exists }] of Object.entries(changes)) {
+      const field = textFieldOf(key)
+      const typed = field && _exists === false && world.stepEntry(key)?.[field.name]
+      if (field && typeof typed === 'string' && wordsOf(typed, field.isHtml)) world.endStep()
     }
-    return result
+  }
+
+  #withWholeGroups(changes: Patch): Patch {
+    return mapValues(changes, (entry, key) => {
+      const fields = Object.keys(entry).flatMap((name) => fieldGroupOf(key, name))
+      return { ...pick(this.host.world.state[key] ?? {}, (name) => fields.includes(name)), ...entry }
+    })
   }
 
   /** Records the changes of an undo or a redo, and corrects them in place. */
@@ -127,7 +133,7 @@ export class WovenEditor {
   /** Returns the captured changes in the form in which they are sent to the room. */
   afterCapture(edit: Patch): Patch {
     this.#orphans.onCapture(edit)
-    return this.#texts.merge(this.#composition.withhold(edit))
+    return this.#composition.withhold(edit)
   }
 
   /**
@@ -135,7 +141,7 @@ export class WovenEditor {
    * moving.
    */
   takeSettled(now: boolean): Patch {
-    return this.#withFullPlacement({ ...this.#arrows.takeSettled(now), ...this.#typing?.takeResize() })
+    return this.#withWholeGroups({ ...this.#arrows.takeSettled(now), ...this.#typing?.takeResize() })
   }
 
   /** Begins a frame that draws these keys. */
@@ -162,9 +168,10 @@ export class WovenEditor {
     const data = sanitize(key, stored)
     this.#orphans.beforeShow(key, data)
     const text = textFieldOf(key)?.name
+    const isComposing = this.#typing?.composingKey === key || this.#titles?.isComposing(key)
+    if (text && isComposing) return { ...data, [text]: this.host.world.state[key]?.[text] }
+    this.host.beforeShow(key, data)
     if (!text) return this.#arrows.show(key, this.#images?.show(key, data) ?? data)
-    if (this.#typing?.composingKey === key || this.#titles?.isComposing(key)) return { ...data, [text]: this.host.world.state[key]?.[text] }
-    this.#texts.beforeShow(key, data)
     const titled = this.#titles?.show(key, data) ?? data
     return this.#typing?.show(key, titled) ?? titled
   }

@@ -5,11 +5,8 @@ import { entityOf } from '../patch.js'
 import type { Fields, Patch } from '../patch.js'
 import { isBlock } from './fields.js'
 import type { Host } from './host.js'
-
-interface Placement {
-  parentId?: string | null
-  position?: number[]
-}
+import { onBoard } from './placement.js'
+import type { Placement } from './placement.js'
 
 export class Orphans {
   /** By id, where each frame was last seen. */
@@ -39,24 +36,12 @@ export class Orphans {
       const place = this.host.view(key) as Placement | undefined
       const frame = place?.parentId
       if (frame && this.#isDeleted(frame) && (this.#touchedByUser.has(frame) || this.#touchedByUser.has(entityOf(key))))
-        places[key] = { ...this.#toBoardCoordinates(place) }
+        places[key] = { ...onBoard(place, (id) => this.#frames.get(id)) }
     }
     return places
   }
 
   #isDeleted(frame: string): boolean {
     return this.#frames.has(frame) && !this.host.view(`${frame}/block`)
-  }
-
-  /** Returns the same position relative to the board, outside all frames, where nothing clips it. */
-  #toBoardCoordinates({ parentId = null, position = [0, 0] }: Placement): Placement {
-    const visited = new Set<string>()
-    while (parentId && this.#frames.has(parentId) && !visited.has(parentId)) {
-      const frame = this.#frames.get(parentId)!
-      visited.add(parentId)
-      position = position.map((part, i) => part + (frame.position?.[i] ?? 0))
-      parentId = frame.parentId ?? null
-    }
-    return { parentId: null, position }
   }
 }

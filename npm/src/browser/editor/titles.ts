@@ -83,10 +83,11 @@ export class Titles {
     const { name, maxBytes } = textFieldOf(key)!
     if (byteLength(titleIn(element)) > maxBytes) {
       if (open.isComposing) return {}
+      const values = { [name]: titleIn(element) }
       const letters = [...titleIn(element)].slice(0, maxBytes)
       while (byteLength(letters.join('')) > maxBytes) letters.pop()
       rewrite(element, letters.join(''))
-      this.host.onRefused({ key, field: name, rule: 'length', problem: `may have at most ${maxBytes} bytes` })
+      this.host.onRefused({ key, field: name, rule: 'length', problem: `may have at most ${maxBytes} bytes`, values })
     }
     open.saved = titleIn(element)
     return { [key]: { [name]: open.saved } }

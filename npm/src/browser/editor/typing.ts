@@ -108,8 +108,15 @@ export class Typing {
     const { maxBytes } = textFieldOf(`${id}/text`)!
     if (byteLength(text.getHTML()) > maxBytes) {
       if (text.view.composing) return
+      const values = { content: text.getHTML() }
       truncateToFit(text, open.saved, maxBytes)
-      this.host.onRefused({ key: `${id}/text`, field: 'content', rule: 'length', problem: `may have at most ${maxBytes} bytes of HTML` })
+      this.host.onRefused({
+        key: `${id}/text`,
+        field: 'content',
+        rule: 'length',
+        problem: `may have at most ${maxBytes} bytes of HTML`,
+        values,
+      })
       if (byteLength(text.getHTML()) > maxBytes) {
         open.saved = text.state.doc
         return // its own markup makes a text too long that was stored without it

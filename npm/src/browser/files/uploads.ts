@@ -182,7 +182,7 @@ export class Uploads implements SenderOwner {
     if (refusal || metadata) downloads.evict(id)
     if (!refusal) return
     this.#refusals.set(upload, refusal)
-    owner.emit('refused', { key, file: id, rule: refusal.rule!, problem: refusal.message })
+    owner.emit('refused', { key, file: id, rule: refusal.rule!, problem: refusal.message, values: {} })
   }
 
   onStalled(upload: Upload, error: FileError): void {

@@ -11,7 +11,7 @@ export interface Atom {
   key: string
 }
 
-interface Piece {
+export interface Piece {
   /** The opening tags of the markup around the piece. */
   markup: string[]
   source: string
@@ -85,6 +85,34 @@ function kindOf(text: string): Atom['kind'] {
 
 function atomOf(source: string, text: string, markup: string[] = []): Atom {
   return { kind: kindOf(text), text, pieces: [{ markup, source }], key: markup.join('') + source }
+}
+
+/** Returns an atom with other markup. */
+export function withPieces({ kind, text }: Atom, letters: Piece[]): Atom {
+  const pieces: Piece[] = []
+  for (const { markup, source } of letters) {
+    const last = pieces.at(-1)
+    if (last?.markup.join('') === markup.join('')) last.source += source
+    else pieces.push({ markup, source })
+  }
+  return { kind, text, pieces, key: pieces.map(({ markup, source }) => markup.join('') + source).join('\0') }
+}
+
+function addressOf(atom?: Atom): string | undefined {
+  const link = atom?.pieces.flatMap(({ markup }) => markup).find((tag) => /^<a\s/i.test(tag))
+  const [, double, single] = /\shref\s*=\s*(?:"([^"]*)"|'([^']*)')/i.exec(link ?? '') ?? []
+  return (double ?? single)?.replace(/&#?\w+;/g, (entity) => entities[entity] ?? entity)
+}
+
+/** Returns atoms as plain text for their writer, with the address of each link after it. */
+export function wordsWithLinks(atoms: Atom[]): string {
+  let words = ''
+  for (const [index, atom] of atoms.entries()) {
+    const address = addressOf(atom)
+    words += atom.text
+    if (address && address !== addressOf(atoms[index + 1]) && !words.endsWith(address)) words += ` (${address})`
+  }
+  return words.trim()
 }
 
 export const space = atomOf(' ', ' ')

@@ -55,7 +55,3 @@ export function matchesOf(old: string[], next: string[]): [number, number][] {
   }
   return matches
 }
-
-/** Returns the least number of items that must be removed and added to turn one list into the other. */
-export const distance = (old: string[], next: string[]): number =>
-  hunksOf(old, next).reduce((sum, { from, to, start, end }) => sum + to - from + end - start, 0)

@@ -2,9 +2,10 @@
 import { align } from './align.js'
 import type { Alignment } from './align.js'
 import { arrange, joinContinuations } from './arrange.js'
-import { areEqual, atomsOf, plainTextOf } from './atoms.js'
+import { areEqual, atomsOf, plainTextOf, wordsWithLinks } from './atoms.js'
 import type { Atom, Forms, Passage } from './atoms.js'
 import { joinSentences, linesOf, sentencesAround, sentencesOf } from './passages.js'
+import { haveSameWords, restyle } from './restyle.js'
 import { changeOf, changesOf, isRewritten, withChanges } from './words.js'
 import type { Change } from './words.js'
 
@@ -27,6 +28,13 @@ function additionsAtOnePlace(base: Atom[], mine: Atom[], theirs: Atom[]): [Chang
   return readings.filter((additions) => additions.every(({ isWholeWords }) => isWholeWords))
 }
 
+/** Returns both changes if one side has changed only the markup. */
+const mergeStyle: MergeBodies = (base, mine, theirs) => {
+  const isRestyled = (version: Atom[]) => haveSameWords(base, version) && !areEqual(base, version)
+  if (isRestyled(mine)) return restyle(base, mine, theirs)
+  return isRestyled(theirs) ? restyle(base, theirs, mine) : undefined
+}
+
 /** One merge. Where the two sides conflict, `theirs` stays. */
 export class Merger {
   /** The passages of `mine` that have lost a conflict. One is empty if `mine` had deleted it. */
@@ -36,6 +44,8 @@ export class Merger {
   constructor(readonly isUndo: boolean) {}
 
   mergeText(base: Atom[], mine: Atom[], theirs: Atom[]): Atom[] {
+    const restyled = mergeStyle(base, mine, theirs)
+    if (restyled) return restyled
     const merged = atomsOf(this.#mergePassages(linesOf(base), linesOf(mine), linesOf(theirs), this.#mergeLine))
     // Additions that split a line or a sentence may come apart when those are merged one by one. They stay or lose as a whole.
     const readings = additionsAtOnePlace(base, mine, theirs)
@@ -44,7 +54,7 @@ export class Merger {
     this.lost.length = 0
     const both = readings.map(([a, b]) => withChanges(base, [a], [b])).find(Boolean)
     const [{ from, atoms }] = readings[0]!
-    if (!both) this.lost.push(plainTextOf(sentencesAround(mine, from, from + atoms.length)).trim())
+    if (!both) this.lost.push(wordsWithLinks(sentencesAround(mine, from, from + atoms.length)))
     return both ?? theirs
   }
 
@@ -75,7 +85,7 @@ export class Merger {
       const versions = [formsIn({ forms: base }), formsIn(mine), formsIn(theirs)] as const
       const result =
         indexes.length > 1 ? mergeJoined(...versions) : mergeSingle(base[forms.length]!, versions[1][0], versions[2][0], mergeBodies)
-      if (!result) this.lost.push(plainTextOf(atomsOf(versions[1])).trim())
+      if (!result) this.lost.push(wordsWithLinks(atomsOf(versions[1])))
       forms.push(...(result ?? versions[2]))
     }
     return arrange(base, forms, mine, theirs)
@@ -95,6 +105,6 @@ function mergeSingle(base: Passage, mine: Passage | undefined, theirs: Passage |
   const lead = areEqual(theirs.lead, base.lead) ? mine.lead : theirs.lead
   if (areEqual(theirs.body, base.body)) return [{ lead, body: mine.body }]
   if (areEqual(mine.body, base.body) || areEqual(mine.body, theirs.body)) return [{ lead, body: theirs.body }]
-  const body = mergeBodies(base.body, mine.body, theirs.body)
+  const body = mergeStyle(base.body, mine.body, theirs.body) ?? mergeBodies(base.body, mine.body, theirs.body)
   return body && [{ lead, body }]
 }

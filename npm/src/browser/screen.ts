@@ -1,0 +1,105 @@
+// The user changes what the screen shows, which lags behind the room by up to a frame, and an undo restores what it once showed. This
+// follows the fields that have a rule, so that neither overwrites other people's changes.
+import type { StoreInternals } from './internals.js'
+import { kindOf } from './kinds.js'
+import { changedFields, equal, isEmpty, isSingleton, mapValues, omit, pick } from './patch.js'
+import type { Fields, Patch } from './patch.js'
+import type { Pending } from './pending.js'
+import { fieldChangesOf, rebase, rebaseEntry, rulesOf } from './rebase.js'
+import type { Change } from './rebase.js'
+import type { Refusal } from './types.js'
+
+/** Begins the name under which a step's entry keeps a conflict until the step is applied. The store joins steps, and keeps only fields. */
+const conflictMark = 'weft:conflict:'
+
+const isConflictMark = (name: string) => name.startsWith(conflictMark)
+
+export class Screen {
+  /** By key, the values on which the user's next change builds. */
+  readonly #known = new Map<string, Fields>()
+
+  constructor(
+    readonly world: StoreInternals,
+    readonly pending: Pending,
+  ) {}
+
+  /** Records a component that the user is about to see. Other people's changes to it are merged into the undo history. */
+  beforeShow(key: string, data: Fields | undefined): void {
+    const rules = rulesOf(this.pending, key)
+    if (isEmpty(rules)) return
+    if (!data && !isSingleton(key)) return void this.#known.delete(key)
+    const known = this.#known.get(key)
+    const shown = mapValues(rules, (_, field) => data?.[field])
+    this.#known.set(key, shown)
+    if (!known || equal(known, shown)) return
+    for (const patch of this.world.steps()) {
+      if (!patch[key] || patch[key]._exists) continue
+      const conflicts = rebaseEntry({ patch, bases: { [key]: known }, merge: this.pending.merge }, key, shown, true)
+      for (const conflict of conflicts) patch[key] = { [conflictMark + conflict.field]: conflict, ...patch[key] }
+    }
+  }
+
+  /** Lets an undo bring a component back as the room had it last. Call it before the deletion reaches the confirmed state. */
+  beforeDeletion(key: string): void {
+    const { pending } = this
+    const steps = this.world.steps().filter((patch) => patch[key]?._exists)
+    const own = pending.edits.find(({ patch }) => patch[key]?._exists === false)
+    const last = steps.length > 0 && pending.tryView(key, own)
+    if (!last) return
+    for (const patch of steps) {
+      const entry = omit(patch[key]!, '_exists', '_version')
+      const base = own?.bases?.[key] ?? entry
+      const change: Change = { patch: { [key]: changedFields(base, entry) }, bases: { [key]: base }, merge: pending.merge }
+      rebaseEntry(change, key, last)
+      patch[key] = { ...patch[key], ...pick(last, (name) => name in entry), ...change.patch[key] }
+    }
+  }
+
+  /** A refused difference must not be undone as well. */
+  onRefused({ key, values }: Refusal): void {
+    const relative = Object.keys(pick(rulesOf(this.pending, key), (field, rule) => field in values && kindOf(rule).isRelative))
+    if (relative.length === 0) return
+    for (const patch of this.world.steps()) if (patch[key] && !('_exists' in patch[key])) patch[key] = omit(patch[key], ...relative)
+  }
+
+  /** Returns the lists to which the world's deltas apply. The world's own may be rounded, which is no change by the user. */
+  listsOf(key: string): Fields {
+    return pick(this.#known.get(key) ?? {}, (_, value) => Array.isArray(value))
+  }
+
+  /** Takes the conflicts out of the patch of an undo or a redo. */
+  takeConflicts(patch: Patch): Refusal[] {
+    return Object.entries(patch).flatMap(([key, entry]) => {
+      patch[key] = pick(entry, (name) => !isConflictMark(name))
+      if (isEmpty(patch[key])) delete patch[key]
+      return Object.values(pick(entry, isConflictMark)) as Refusal[]
+    })
+  }
+
+  /** Merges the room's changes that the screen does not show yet into the user's, in place. It returns the parts that have lost. */
+  merge(patch: Patch, isUndo: boolean): Refusal[] {
+    const { pending } = this
+    const bases: Patch = {}
+    const change: Change = { patch, bases, merge: pending.merge, undone: isUndo ? Object.keys(patch) : [] }
+    for (const [key, entry] of Object.entries(patch)) {
+      const known = this.#known.get(key)
+      if (isUndo && entry._exists) bases[key] = { ...entry, _exists: false }
+      else if (known) bases[key] = known
+      const fields = fieldChangesOf(change, key)
+      if (!isUndo && fields.some(({ rule }) => kindOf(rule).isTyped)) pending.lastTyped = { key, at: performance.now() }
+      if (!isUndo || !entry._exists) this.#follow(key, entry)
+    }
+    return rebase(change, (key) => pending.tryView(key))
+  }
+
+  #follow(key: string, entry: Fields): void {
+    const rules = rulesOf(this.pending, key)
+    const known = this.#known.get(key)
+    if (entry._exists === false) this.#known.delete(key)
+    else if (!isEmpty(rules) && (known || entry._exists))
+      this.#known.set(
+        key,
+        mapValues(rules, (_, field) => entry[field] ?? known?.[field]),
+      )
+  }
+}
