@@ -25,8 +25,8 @@ const (
 	conditionsTooLarge
 )
 
-// checkConditions also returns the keys of the components that do not have the expected values.
-func (x *session) checkConditions(m *wire.Message) (_ verdict, changed [][]byte) {
+// checkConditions also returns the keys of the components that do not have the expected values. tab is the key of the edit's tab.
+func (x *session) checkConditions(m *wire.Message, tab int64) (_ verdict, changed [][]byte) {
 	if !m.IsConditional() || x.room.limits.old.LacksConditions() {
 		return conditionsHold, nil
 	}
@@ -36,6 +36,9 @@ func (x *session) checkConditions(m *wire.Message) (_ verdict, changed [][]byte)
 		}
 	}
 	d, compared := x.room.doc, 0
+	if m.First > 0 && float64(meta.LastNumber(d.Record().Receipts, tab)) >= m.First {
+		return conditionsFail, nil
+	}
 	for _, expected := range patch.Entries(&m.Expect) {
 		c := d.Live(expected.Key)
 		holds := expected.Exists == wire.Updates || (expected.Exists == wire.Creates) == (c != nil)

@@ -78,7 +78,7 @@ func (x *session) receiveFromModule(w *write) {
 	rewritten := len(w.Correct.Patches) > 0 || w.Refused != nil // by the client's node
 	conditions, changed := conditionsHold, [][]byte(nil)
 	if !repeated && !w.ReadOnly {
-		conditions, changed = x.checkConditions(w.Message)
+		conditions, changed = x.checkConditions(w.Message, receipt.Tab)
 	}
 	switch {
 	case repeated, conditions == conditionsFail, patch.AnswersResync(w.Message):

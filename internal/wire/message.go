@@ -40,11 +40,13 @@ type Message struct {
 	Expect List
 	// After is the messageId of the edit that must precede such an edit, as JSON, or nil.
 	After []byte
+	// First is the lowest number under which an earlier form of such an edit may have been sent. It is NaN if absent.
+	First float64
 }
 
 // IsConditional reports whether the message is a patch with conditions.
 func (m *Message) IsConditional() bool {
-	return m.Kind == Patch && (m.Expect.Raw != nil || m.After != nil)
+	return m.Kind == Patch && (m.Expect.Raw != nil || m.After != nil || m.First > 0)
 }
 
 // HasPatches reports whether the message changes anything.

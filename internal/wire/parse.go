@@ -58,7 +58,7 @@ func (p *Parser) Parse(data []byte) (*Message, error) {
 	p.deltas = p.deltas[:0]
 	m := &p.msg
 	m.Kind, m.ID, m.Token = Ignored, nil, ""
-	m.LastTimestamp, m.ProtocolVersion = math.NaN(), math.NaN()
+	m.LastTimestamp, m.ProtocolVersion, m.First = math.NaN(), math.NaN(), math.NaN()
 	m.Document.reset()
 	m.Presence.reset()
 	m.Correct.reset()
@@ -111,6 +111,7 @@ var members = map[string]*memberOf{
 	`"ephemeralPatches"`: {"ephemeralPatches", (*Parser).readPresence, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"expect"`:           {"expect", (*Parser).readExpect, [...]bool{Patch: true, AuthRefresh: false}},
 	`"after"`:            {"after", (*Parser).readAfter, [...]bool{Patch: true, AuthRefresh: false}},
+	`"first"`:            {"first", (*Parser).readFirst, [...]bool{Patch: true, AuthRefresh: false}},
 	`"weft:tell"`:        {"weft:tell", (*Parser).readCorrect, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"weft:tellAll"`:     {"weft:tellAll", (*Parser).readCorrectAll, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"weft:refused"`:     {"weft:refused", (*Parser).readRefused, [...]bool{Patch: true, AuthRefresh: false}},
@@ -125,7 +126,7 @@ const versionMember = "protocolVersion"
 // memberViolations holds what is wrong with each member, as of its last appearance.
 type memberViolations struct {
 	n    int
-	list [9]struct {
+	list [10]struct {
 		member    *memberOf
 		violation *Violation
 	}
@@ -321,6 +322,11 @@ func (p *Parser) readToken(m *Message) error {
 
 func (p *Parser) readLastTimestamp(m *Message) (err error) {
 	m.LastTimestamp, err = p.number()
+	return err
+}
+
+func (p *Parser) readFirst(m *Message) (err error) {
+	m.First, err = p.number()
 	return err
 }
 

@@ -1,7 +1,7 @@
 // The three-way merge of the browser module: examples of its rules. merge-rules.test.ts states them as properties.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { includesChanges, mergeText, mapCaret, stripMarkup } from '../src/browser/merge.js'
+import { hasNewWords, mapCaret, mergeText, wordsOf } from '../src/browser/merge.js'
 import { Random } from '../../integration/judge/src/random.js'
 
 const html = { isHtml: true, maxBytes: 10_000 }
@@ -185,7 +185,7 @@ for (const [name, base, replaced] of replacedLines) {
     const [line] = marked.split('\n')
     assert.deepEqual(mergeText(p(base), p(marked), p(replaced), html), { text: p(replaced), hasConflict: true, lost: line })
     const { text } = mergeText(p(base), p(replaced), p(marked), html)
-    assert.deepEqual(stripMarkup(text, html).split('\n').sort(), [line, ...replaced.split('\n')].sort())
+    assert.deepEqual(wordsOf(text, true).split('\n').sort(), [line, ...replaced.split('\n')].sort())
   })
 }
 
@@ -218,10 +218,57 @@ await test("an undo takes the user's words out from among other people's", () =>
   }
 })
 
-await test('a text includes a change only in whole words', () => {
-  const has = (mine: string, theirs: string) => includesChanges(p('Our budget:'), p(mine), p(theirs), html)
-  assert.deepEqual([has('Our budget: 15', 'My budget: 15 euros'), has('budget:', 'budget: 15')], [true, true])
-  assert.deepEqual([has('Our budget: 15', 'Our budget: 150'), has('budget:', 'Our budget: 15')], [false, false])
+await test('a change that crosses the border of a line or a sentence wins or loses as a whole', () => {
+  for (const [base, mine, theirs, text, lost] of [
+    ['Buy milk and eggs', 'Buy milk\nCall Ada\nand eggs', 'Buy milk and ten eggs', 'Buy milk\nCall Ada\nand ten eggs', ''],
+    ['Buy milk and eggs', 'Buy milk\nCall Ada\nand eggs', 'Buy milk and eggs today', 'Buy milk\nCall Ada\nand eggs today', ''],
+    ['Whiteboard', 'White\nboard', 'Whiteboards', 'Whiteboards', 'White\nboard'],
+    ['White\nboard', 'Whiteboard', 'Whites\nboard', 'Whites\nboard', 'Whiteboard'],
+  ]) {
+    assert.deepEqual(mergeText(p(base), p(mine), p(theirs), html), { text: p(text), hasConflict: lost !== '', lost })
+  }
+})
+
+await test('if one side has changed only the markup, both changes stay', () => {
+  const red = (text: string) => `<span style="color: red;">${text}</span>`
+  const centered = (text: string) => p(text).replaceAll('<p>', '<p style="text-align: center;">')
+  for (const [base, styled, worded, both] of [
+    [
+      p('Budget is 500\nDue on Monday'),
+      p(`${red('Budget is 500')}\n${red('Due on Monday')}`),
+      p('Budget is 900\nDue on Friday next'),
+      p(`${red('Budget is 900')}\n${red('Due on Friday next')}`),
+    ],
+    [p('ship on Monday'), p('ship on <strong>Monday</strong>'), p('sail soon on Mondays'), p('sail soon on <strong>Mondays</strong>')],
+    [p('ship on Monday'), p('<strong>ship</strong> on Monday'), p('ship it on Monday'), p('<strong>ship</strong> it on Monday')],
+    [p('ship on Monday'), p('ship on <strong>Monday</strong>'), p('ship on'), p('ship on')],
+    [p('<em>ship</em> on Monday'), p('ship on Monday'), p('<em>ships</em> on <u>Friday</u>'), p('ships on <u>Friday</u>')],
+    [p('tea &amp; cake'), p('tea <u>&amp; cake</u>'), p('<em>tea</em> &amp; cake'), p('<em>tea</em> <u>&amp; cake</u>')],
+    [p('one\ntwo'), centered('one\ntwo'), p('one!\nnew\nthree'), centered('one!\nnew\nthree')],
+    [p('a b\nc d'), p('<u>a b</u>\nc d e'), p('a x\nc d'), p('<u>a x</u>\nc d e')],
+  ]) {
+    for (const result of [mergeText(base, styled, worded, html), mergeText(base, worded, styled, html)])
+      assert.deepEqual(result, { text: both, hasConflict: false, lost: '' })
+  }
+})
+
+await test('a link that loses a conflict is handed back with its address', () => {
+  const link = (address: string, text: string) => `<a target="_blank" href="${address}">${text}</a>`
+  const address = 'https://example.com/?a=1&amp;b=2'
+  for (const [mine, theirs, lost] of [
+    [`Read ${link(address, 'our plan')} first`, 'Read the news', 'Read our plan (https://example.com/?a=1&b=2) first'],
+    [`Read ${link(address, 'the')} plan`, 'Read plan', 'Read the (https://example.com/?a=1&b=2) plan'],
+    [`Read ${link(address, 'the')} plan`, `Read ${link('/other', 'the')} plan`, 'Read the (https://example.com/?a=1&b=2) plan'],
+    [`Read ${link('https://example.com', 'https://example.com')}`, 'Read the news', 'Read https://example.com'],
+  ]) {
+    assert.deepEqual(mergeText(p('Read the plan'), p(mine), p(theirs), html), { text: p(theirs), hasConflict: true, lost })
+  }
+})
+
+await test('only added words and signs are new', () => {
+  const isNew = (next: string) => hasNewWords('Call the vendor', next)
+  assert.deepEqual(['Call the vendors', 'Call the vendor 👍', 'Call a vendor'].map(isNew), [true, true, true])
+  assert.deepEqual(['Call the vendor ', 'Call vendor', ''].map(isNew), [false, false, false])
 })
 
 await test('a caret stays at its word', () => {
@@ -251,7 +298,7 @@ await test('any merge has valid markup, and every new word is kept or reported',
     const [mine, theirs] = [edited('mine'), edited('theirs')]
     const { text, lost } = mergeText(p(base.join(' ')), mine, theirs, html)
     assert.match(text.replaceAll(/<em>[^<]*<\/em>|<strong><u>[^<]*<\/u><\/strong>/g, ''), /^(<p>[^<]*<\/p>)+$/, `seed ${seed}`)
-    for (const word of stripMarkup(theirs, html).match(/theirs\d/g) ?? []) assert.ok(text.includes(word), `seed ${seed} loses ${word}`)
-    for (const word of stripMarkup(mine, html).match(/mine\d/g) ?? []) assert.ok((text + lost).includes(word), `seed ${seed} loses ${word}`)
+    for (const word of wordsOf(theirs, true).match(/theirs\d/g) ?? []) assert.ok(text.includes(word), `seed ${seed} loses ${word}`)
+    for (const word of wordsOf(mine, true).match(/mine\d/g) ?? []) assert.ok((text + lost).includes(word), `seed ${seed} loses ${word}`)
   }
 })

@@ -66,6 +66,9 @@ func encodeMessage(m *wire.Message, doc, presence, correct []byte) []byte {
 	if m.After != nil {
 		b = append(append(b, `,"after":`...), m.After...)
 	}
+	if m.First > 0 {
+		b = appendNumber(b, "first", min(m.First, math.MaxFloat64))
+	}
 	if m.Refused != nil {
 		b = append(append(b, `,"weft:refused":`...), m.Refused...)
 	}

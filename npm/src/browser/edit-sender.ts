@@ -81,8 +81,6 @@ export class EditSender {
     readonly link: Link,
   ) {
     this.turns = new Turns(owner.pending, () => owner.connection.platform.random())
-    // A logout or a tab without locks may have sent the stored edits while this page was away.
-    for (const edit of owner.pending.edits) edit.mayBeSent = true
   }
 
   isInFlight(messageId: string): boolean {
@@ -242,6 +240,7 @@ export class EditSender {
       documentPatches: patches,
       expect: expected && withDigests(expected),
       after,
+      first: expected && firstNumberOf(edit) < edit.number ? firstNumberOf(edit) : undefined,
       ephemeralPatches: isResend ? undefined : presence.takeUnsent(),
     })
     return true

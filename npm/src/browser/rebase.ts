@@ -161,7 +161,7 @@ function dropUpdate(change: Change, changes: FieldChange[]): Refusal[] {
 }
 
 /** The room has the entity that a change adds or brings back. Of its components, only what the user has changed is left. */
-function turnIntoUpdates(change: Change, key: string, current: Current): void {
+export function turnIntoUpdates(change: Change, key: string, current: Current): void {
   for (const other of keysOfEntity(change, key)) {
     if (!isCreation(change, other) || !current(other)) continue
     const bases = omit(change.bases?.[other] ?? {}, '_exists')

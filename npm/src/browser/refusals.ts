@@ -3,7 +3,7 @@ import { kindOf } from './kinds.js'
 import { equal, omit, pick } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Edit, Pending } from './pending.js'
-import { dropField, fieldChangesOf, isConditional, refusalOf, setBase, typedWords, valueIn } from './rebase.js'
+import { dropField, fieldChangesOf, isConditional, isCreation, refusalOf, setBase, turnIntoUpdates, typedWords, valueIn } from './rebase.js'
 import type { FieldChange } from './rebase.js'
 import type { Refusal } from './types.js'
 
@@ -83,8 +83,13 @@ export function explainRefusals(
  */
 export function settleUnreceipted(pending: Pending, stale: Edit[]): Refusal[] {
   const refusals: Refusal[] = []
-  const isUnknown = ({ edit }: EditedField) => edit.unreceipted && stale.includes(edit)
-  const keys = [...new Set(stale.flatMap(({ unreceipted, patch }) => (unreceipted ? Object.keys(patch) : [])))]
+  const unknown = stale.filter(({ unreceipted }) => unreceipted)
+  const keys = [...new Set(unknown.flatMap(({ patch }) => Object.keys(patch)))]
+  for (const edit of unknown)
+    for (const key of Object.keys(edit.patch))
+      if (isCreation(edit, key) && fieldChangesOf(edit, key).length > 0) turnIntoUpdates(edit, key, (key) => pending.tryView(key, edit))
+  keys.forEach(pending.onChange)
+  const isUnknown = ({ edit }: EditedField) => unknown.includes(edit)
   const runs = new Map<string, EditedField[]>()
   for (const change of updatesIn(pending, () => keys)) {
     const id = JSON.stringify([change.key, change.field])

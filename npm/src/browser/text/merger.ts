@@ -4,6 +4,8 @@ import type { Alignment } from './align.js'
 import { arrange, joinContinuations } from './arrange.js'
 import { areEqual, atomsOf, plainTextOf, wordsWithLinks } from './atoms.js'
 import type { Atom, Forms, Passage } from './atoms.js'
+import { crossesBorder } from './crossings.js'
+import type { Versions } from './crossings.js'
 import { joinSentences, linesOf, sentencesAround, sentencesOf } from './passages.js'
 import { haveSameWords, restyle } from './restyle.js'
 import { changeOf, changesOf, isRewritten, withChanges } from './words.js'
@@ -39,6 +41,7 @@ const mergeStyle: MergeBodies = (base, mine, theirs) => {
 export class Merger {
   /** The passages of `mine` that have lost a conflict. One is empty if `mine` had deleted it. */
   readonly lost: string[] = []
+  readonly #conflicts: Versions[] = []
 
   /** With `isUndo`, `mine` takes an earlier change back. */
   constructor(readonly isUndo: boolean) {}
@@ -46,12 +49,22 @@ export class Merger {
   mergeText(base: Atom[], mine: Atom[], theirs: Atom[]): Atom[] {
     const restyled = mergeStyle(base, mine, theirs)
     if (restyled) return restyled
+    const merged = this.#mergeLines(base, mine, theirs)
+    if (!this.#conflicts.some((passage) => crossesBorder(passage, { base, mine }))) return merged
+    // The passages cannot be decided apart, so the text is merged like one sentence.
+    this.lost.length = 0
+    const whole = this.#mergeSentence(base, mine, theirs)
+    if (!whole) this.lost.push(wordsWithLinks(mine))
+    return whole ?? theirs
+  }
+
+  #mergeLines(base: Atom[], mine: Atom[], theirs: Atom[]): Atom[] {
     const merged = atomsOf(this.#mergePassages(linesOf(base), linesOf(mine), linesOf(theirs), this.#mergeLine))
     // Additions that split a line or a sentence may come apart when those are merged one by one. They stay or lose as a whole.
     const readings = additionsAtOnePlace(base, mine, theirs)
     const isWhole = ({ atoms }: Change) => plainTextOf(merged).includes(plainTextOf(atoms).replace(/^[\s\p{P}]+|\s+$/gu, ''))
     if (readings.length === 0 || (this.lost.length === 0 && readings.some((additions) => additions.every(isWhole)))) return merged
-    this.lost.length = 0
+    this.lost.length = this.#conflicts.length = 0
     const both = readings.map(([a, b]) => withChanges(base, [a], [b])).find(Boolean)
     const [{ from, atoms }] = readings[0]!
     if (!both) this.lost.push(wordsWithLinks(sentencesAround(mine, from, from + atoms.length)))
@@ -85,7 +98,10 @@ export class Merger {
       const versions = [formsIn({ forms: base }), formsIn(mine), formsIn(theirs)] as const
       const result =
         indexes.length > 1 ? mergeJoined(...versions) : mergeSingle(base[forms.length]!, versions[1][0], versions[2][0], mergeBodies)
-      if (!result) this.lost.push(wordsWithLinks(atomsOf(versions[1])))
+      if (!result) {
+        this.lost.push(wordsWithLinks(atomsOf(versions[1])))
+        this.#conflicts.push({ base: atomsOf(versions[0]), mine: atomsOf(versions[1]) })
+      }
       forms.push(...(result ?? versions[2]))
     }
     return arrange(base, forms, mine, theirs)

@@ -1,0 +1,26 @@
+// Lines and sentences are decided one by one. So a change that moves letters across their border, such as a line break inside a sentence,
+// could lose in one passage and win in the next. Those letters would then be there twice, or not at all.
+import { plainTextOf } from './atoms.js'
+import type { Atom } from './atoms.js'
+import { trimHunk } from './diff.js'
+
+/** A passage or a whole text, before and after the user's change. */
+export interface Versions {
+  base: Atom[]
+  mine: Atom[]
+}
+
+const lettersOf = (atoms: Atom[]) => plainTextOf(atoms).replace(/[^\p{L}\p{N}]/gu, '')
+
+/** Reports whether the user's change has moved letters out of a passage, or into it. Only letters that the text has once can tell. */
+export function crossesBorder(passage: Versions, text: Versions): boolean {
+  const [old, next] = [lettersOf(passage.base), lettersOf(passage.mine)]
+  const texts = [lettersOf(text.base), lettersOf(text.mine)]
+  const countsOf = (part: string) => texts.map((letters) => letters.split(part).length - 1)
+  const hasMoved = (part: string) => countsOf(part).every((count) => count === 1) && old.includes(part) !== next.includes(part)
+  const isUnique = (part: string) => countsOf(part).every((count) => count <= 1)
+  // The user may have gone on editing the letters that have moved. But a deleted passage that begins like a new one is another item of a list.
+  const hasPartlyMoved = (letters: string[]) => letters.every(isUnique) && letters.some(hasMoved) && (next !== '' || !hasMoved(letters[0]!))
+  const { from, to, start, end } = trimHunk(old, next)
+  return [old.slice(from, to), next.slice(start, end)].some((part) => part !== '' && (hasMoved(part) || hasPartlyMoved([...part])))
+}
