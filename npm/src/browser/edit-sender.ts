@@ -107,7 +107,8 @@ export class EditSender {
     connection.resetTimeout()
     if (stale) {
       flight.stale = stale
-      edit.unreceipted ||= receipt >= firstNumberOf(edit)
+      // Another tab has sent an earlier form of it.
+      if (receipt >= firstNumberOf(edit)) Object.assign(edit, { unreceipted: true, firstNumber: receipt + 1 })
       if (this.link.live) this.#contradicted.push(...stale.filter((key) => meets(pending.confirmed.get(key), expected?.[key])))
     } else {
       this.#flights.delete(messageId)
@@ -132,7 +133,9 @@ export class EditSender {
       if (isInDoubt(edit)) rebaseDeltas(edit, current)
       else refusals = rebase(edit, current)
       for (const { key, values } of refusals) if (edit.fromEditor && values._exists === false) keepPlace(pending, edit, key)
-      for (const key in before) if (edit.patch[key] !== before[key]) pending.onChange(key)
+      const changed = Object.keys(before).filter((key) => edit.patch[key] !== before[key])
+      if (changed.length > 0 && !isInDoubt(edit)) edit.merged = true
+      changed.forEach(pending.onChange)
       this.owner.onRefused(refusals)
     }
   }

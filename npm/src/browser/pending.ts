@@ -18,7 +18,7 @@ import {
 } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import { fieldChangesOf, rulesOf } from './rebase.js'
-import type { Change } from './rebase.js'
+import type { Change, FieldChange } from './rebase.js'
 import { migrate, migrateEntry, upgradeFor } from './schema.js'
 import type { Schema } from './schema.js'
 
@@ -50,6 +50,8 @@ export interface Edit extends Change {
   sentAt?: number
   /** Whether another tab may have sent it without telling this one. */
   mayBeSent?: boolean
+  /** Whether other people's changes have been merged into it. */
+  merged?: boolean
   /** Whether the room may have applied it, or a part of it, without a receipt that covers it. */
   unreceipted?: boolean
 }
@@ -67,12 +69,19 @@ const maxEditBytes = 32_000
 const isFull = (edit: Edit, patch: Patch) =>
   Object.keys(patch).some((key) => !edit.patch[key]) && sizeOf(edit.patch) + sizeOf(patch) > maxEditBytes
 
+/** Reports whether an edit goes on from another's values. It may not if an edit of another tab has been between them. */
+function buildsOn(edit: Edit, earlier: Edit): boolean {
+  const goesOn = ({ key, field, base }: FieldChange) => earlier.patch[key]?.[field] === undefined || equal(earlier.patch[key][field], base)
+  return Object.keys(edit.patch).every((key) => fieldChangesOf(edit, key).every(goesOn))
+}
+
 /** Returns the base of a component's entry in an edit that a later change has joined. */
 function joinBases(first: Change, second: Change, key: string): Fields | undefined {
   const [firstEntry, firstBase, secondBase] = [first.patch[key], first.bases?.[key], second.bases?.[key]]
   if (!firstEntry) return secondBase
   if ('_exists' in firstEntry && !firstBase?._exists) return firstBase
-  const base = { ...secondBase, ...firstBase }
+  // An update may still have the base of a field that has been dropped from it.
+  const base = { ...secondBase, ...pick(firstBase ?? {}, (name) => '_exists' in firstEntry || name in firstEntry) }
   const isNewComponent = second.patch[key]!._exists && secondBase?._exists !== false
   return isNewComponent ? omit(base, '_exists') : base
 }
@@ -174,12 +183,12 @@ export class Pending {
     for (const edit of this.edits) {
       const last = edits.at(-1)
       const canJoin = last?.tab === edit.tab && !last.sealed && [last, edit].every((part) => !part.piece && !isInDoubt(part))
-      if (!canJoin || isFull(last, edit.patch)) {
+      if (!canJoin || !buildsOn(edit, last) || isFull(last, edit.patch)) {
         edits.push(edit)
         continue
       }
       const { number, time, sealed, initialState = last.initialState } = edit
-      const joined = { ...last, firstNumber: firstNumberOf(last), number, time, sealed, initialState }
+      const joined = { ...last, firstNumber: firstNumberOf(last), number, time, sealed, initialState, merged: last.merged ?? edit.merged }
       join(joined, edit)
       last.replaced = edit.replaced = true
       edits[edits.length - 1] = joined

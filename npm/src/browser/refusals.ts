@@ -102,7 +102,9 @@ export function settleUnreceipted(pending: Pending, stale: Edit[]): Refusal[] {
     const theirs = valueIn(data, first)
     const { isRelative } = kindOf(first.rule)
     const applied = run.map((change) => isUnknown(change) && equal(change.mine, theirs)).lastIndexOf(true)
-    if (!isRelative && (applied >= 0 || equal(first.base, theirs))) {
+    // A merge has made the room's value the base, even if that has the change.
+    const isUnapplied = equal(first.base, theirs) && !run.some(({ edit }) => edit.merged)
+    if (!isRelative && (applied >= 0 || isUnapplied)) {
       drop(pending, run.slice(0, applied + 1))
       continue
     }

@@ -27,7 +27,11 @@ export class Screen {
   beforeShow(key: string, data: Fields | undefined): void {
     const rules = rulesOf(this.pending, key)
     if (isEmpty(rules)) return
-    if (!data && !isSingleton(key)) return void this.#known.delete(key)
+    if (!data && !isSingleton(key)) {
+      // If it comes back with other people's changes, the steps that have it must get those.
+      if (!this.world.steps().some((patch) => key in patch)) this.#known.delete(key)
+      return
+    }
     const known = this.#known.get(key)
     const shown = mapValues(rules, (_, field) => data?.[field])
     this.#known.set(key, shown)
@@ -95,8 +99,7 @@ export class Screen {
   #follow(key: string, entry: Fields): void {
     const rules = rulesOf(this.pending, key)
     const known = this.#known.get(key)
-    if (entry._exists === false) this.#known.delete(key)
-    else if (!isEmpty(rules) && (known || entry._exists))
+    if (entry._exists !== false && !isEmpty(rules) && (known || entry._exists))
       this.#known.set(
         key,
         mapValues(rules, (_, field) => entry[field] ?? known?.[field]),

@@ -1,6 +1,6 @@
 // Drops the changes that the user has made and then undone before they were sent, so that they overwrite nobody's work.
 import { fieldGroupOf } from './editor/fields.js'
-import { equal, omit } from './patch.js'
+import { equal, omit, pick } from './patch.js'
 import type { Fields } from './patch.js'
 import type { Edit, Pending } from './pending.js'
 import { isConditional, rulesOf, setEntry } from './rebase.js'
@@ -52,7 +52,7 @@ function dropUndoneDeletions(key: string, chain: Edit[]): void {
 
 function dropUndoneUpdates(key: string, chain: Edit[], stored?: Fields): void {
   if (chain.length === 0 || chain.some(({ patch, bases }) => '_exists' in patch[key]! || !bases?.[key])) return
-  const first = Object.assign({}, ...chain.map(({ bases }) => bases![key]).reverse()) as Fields
+  const first = Object.assign({}, ...chain.map(({ patch, bases }) => pick(bases![key]!, (name) => name in patch[key]!)).reverse()) as Fields
   const last = Object.assign({}, ...chain.map(({ patch }) => patch[key])) as Fields
   const mayBeStored = (name: string) =>
     !equal(stored?.[name], last[name]) && chain.some((edit) => wasSent(edit) && equal(edit.patch[key]![name], stored?.[name]))

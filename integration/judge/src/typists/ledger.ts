@@ -34,6 +34,10 @@ interface Letter {
 export class Ledger {
   readonly #letters = new Map<string, Letter>()
   #likes = 0
+  /** By user, how often they have changed the counter. */
+  readonly #votes = new Map<string, number>()
+  /** The users who were told that it is unknown whether the room has some of those changes. */
+  readonly #unsure = new Set<string>()
 
   get letters(): number {
     return this.#letters.size
@@ -52,8 +56,9 @@ export class Ledger {
     }
   }
 
-  liked(difference: number): void {
+  liked({ user }: Writer, difference: number): void {
     this.#likes += difference
+    this.#votes.set(user, (this.#votes.get(user) ?? 0) + Math.abs(difference))
   }
 
   /** Judges an undo or a redo by the letters on the screen before and after it. */
@@ -71,9 +76,9 @@ export class Ledger {
     }
   }
 
-  refused(user: string, { words, values, difference = 0, field }: Refusal): void {
+  refused(user: string, { words, values, difference, field }: Refusal): void {
     for (const letter of lettersIn(field === 'tags' ? values : words)) this.#letters.get(letter)!.returnedTo.add(user)
-    this.#likes -= difference
+    if (difference !== undefined) this.#unsure.add(user) // the counter never overflows
   }
 
   /** Judges any state of the room. */
@@ -93,6 +98,7 @@ export class Ledger {
         throw new Failure('no letter is lost in silence', `${letter} of ${typedBy.name} is not in ${JSON.stringify(liveParts(state))}`)
     }
     const likes = tally ? state[tally].likes : 0
-    if (likes !== this.#likes) throw new Failure('a difference counts once', `the room has ${String(likes)} likes, not ${this.#likes}`)
+    const unsure = [...this.#unsure].reduce((sum, user) => sum + this.#votes.get(user)!, 0)
+    if (Math.abs(Number(likes) - this.#likes) > unsure) throw new Failure('a difference counts once', `the room has ${String(likes)} likes, not ${this.#likes}`)
   }
 }

@@ -131,7 +131,7 @@ export class Person {
     const [letters, likes] = [lettersIn(tab.screen), this.#likesOn(tab)]
     this.#edit(tab, () => tab.store[way]())
     this.ledger.undone(tab, letters, lettersIn(tab.screen))
-    this.ledger.liked(this.#likesOn(tab) - likes)
+    this.ledger.liked(tab, this.#likesOn(tab) - likes)
   }
 
   #vote(tab: Tab): void {
@@ -141,7 +141,7 @@ export class Person {
     const tags = tab.screen[tally].tags as string[]
     if (random.oneIn(2)) {
       const difference = random.pick([1, 1, 1, -1])!
-      ledger.liked(difference)
+      ledger.liked(tab, difference)
       return this.#edit(tab, () => tab.canvas.set(tally, { likes: this.#likesOn(tab) + difference }))
     }
     const removed = random.oneIn(3) ? random.pick(tags) : undefined

@@ -40,7 +40,7 @@ export function joinContinuations(base: Passage[], index: number, mine: Alignmen
   let moved = { lead: gapBetween(first.words.at(-1), second.words[0]), body: second.words }
   if (first.passages.length > 0) moved = { lead: border, body: trimSpaces(second.words) }
   // An empty bullet is repeated.
-  if (wordsIn(old).length === 0) moved = { lead: border, body: second.form.body }
+  if (wordsIn(old).length === 0) moved = { lead: border, body: [...old, ...second.words] }
   second.side.forms[index] = { ...second.form, body: second.form.body.slice(0, -second.words.length) }
   second.side.insertions[index + 1] = []
   first.side.insertions[index + 1] = [...first.passages, moved, ...second.passages]
