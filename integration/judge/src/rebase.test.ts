@@ -8,8 +8,11 @@ import { listUnsent, sendUnsent } from '../../../npm/src/browser/unsent'
 import { components, template } from './app'
 import { newBrowser, openTab, pass } from './browser/bench'
 import { clock } from './browser/clock'
+import { member } from './browser/member'
+import { StandInRoom } from './browser/room'
 import { Random } from './random'
 import { token } from './site/site'
+import type { Frame } from './site/site'
 import type { Patch } from './view'
 
 const build = {
@@ -23,38 +26,22 @@ const says = (content: string): Patch => ({ 'n/text': { content } })
 const board: Patch = { ...template, 'n/text': { _exists: true, content: 'one two' }, 'n/block': { _exists: true, parentId: null, position: [1, 1] }, 'f/block': { _exists: true, tag: 'frame', position: [100, 100] } }
 
 /** Opens a tab whose option `editor` has none of the editor's members. */
-async function editorTab(browser = newBrowser()) {
-  const tab = await openTab({ build, browser }, { editor: {} })
-  await tab.join(board)
+async function editorTab(browser = newBrowser(), room = new StandInRoom(board)) {
+  const tab = await member(room, build, { editor: {} }, browser)
   const [{ error }] = tab.events.splice(0)
-  let timestamp = 1
-  return {
-    ...tab,
-    error,
-    type: (content: string) => tab.set('n/text', { content }),
-    shows: () => (tab.frame(), tab.store.getState()['n/text']?.content),
-    others: (patch: Patch) => tab.hear({ type: 'patch', clientId: 'agent', documentPatches: [patch], timestamp: ++timestamp }),
-    /** Answers the edits that were sent, and returns their patches. */
-    async answer(more = {}) {
-      await pass(50)
-      const edits = tab.sent.splice(0).filter(({ documentPatches }) => documentPatches)
-      for (const { messageId } of edits) tab.hear({ type: 'ack', messageId, timestamp: ++timestamp, ...more })
-      return edits.map(({ documentPatches }) => documentPatches![0])
-    },
-    async comeBack(missed: Patch) {
-      tab.end(1012)
-      tab.client.connection.start()
-      await pass(0)
-      tab.sent.length = 0
-      await tab.join(missed, (timestamp += 10))
-    },
-    async undo() {
-      tab.frame()
-      tab.store.undo()
-      tab.frame()
-      await pass(50)
-    },
-  }
+  return { ...tab, error, type: (content: string) => tab.set('n/text', { content }), shows: () => tab.value('n/text', 'content') }
+}
+
+const told = ({ events }: { events: Record<string, unknown>[] }) => events.map(({ rule, words }) => [rule, words])
+
+/** Begins a logout that joins the room of a closed tab. */
+async function logOut({ client, room, fire, hear }: Awaited<ReturnType<typeof editorTab>>, missed: Patch = {}, conditions = true) {
+  const left = sendUnsent(client.persistence.platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: (room) => token(room, true, 'ada') })
+  const timestamp = room.write(missed)
+  await pass(0)
+  fire('open')
+  for (const message of [{ type: 'session', canWrite: true, conditions }, { type: 'patch', clientId: '', documentPatches: [missed] }, { type: 'synced' }]) hear({ ...message, timestamp })
+  return { left }
 }
 
 beforeEach((t) => {
@@ -69,12 +56,25 @@ await test('an editor without the private members is named in one error, and syn
   assert.deepEqual([await tab.answer(), tab.events, tab.client.state.status], [[says('one two three')], [], 'saved'])
 })
 
-await test('a change that crosses an edit on its way is written again', async () => {
+await test('an edit that crosses a change on its way is stale, and is merged with the edits behind it', async () => {
   const tab = await editorTab()
-  await tab.type('one two!')
+  for (const text of ['one two t', 'one two three']) await tab.type(text)
+  await tab.set(note, { x: 7 })
   tab.others(says('ONE two'))
-  assert.equal(tab.shows(), 'ONE two!')
-  assert.deepEqual([await tab.answer(), tab.shows(), await tab.answer(), await tab.answer()], [[says('one two!')], 'ONE two!', [says('ONE two!')], []])
+  assert.deepEqual([await tab.answer(), tab.shows()], [[], 'ONE two three'])
+  assert.deepEqual([await tab.settle(), tab.events], [[{ ...says('ONE two three'), [note]: { x: 7 } }], []])
+})
+
+await test('a move has no conditions, and a long text is expected by its digest', async () => {
+  const tab = await editorTab()
+  const long = 'word '.repeat(1000)
+  await tab.set(note, { x: 7 })
+  for (const text of [long, `${long}!`]) await tab.type(text)
+  await tab.answer()
+  const [move, , keystroke] = tab.asked
+  assert.deepEqual(Object.keys(move), ['type', 'messageId', 'documentPatches'])
+  assert.ok(JSON.stringify(keystroke).length < long.length + 200)
+  assert.equal(tab.room.state['n/text']!.content, `${long}!`)
 })
 
 await test("a backend's rewrite right after the user's typing stays", async () => {
@@ -89,45 +89,121 @@ await test('a letter that is typed before the next frame keeps the change that h
   const tab = await editorTab()
   tab.others(says('ONE two'))
   await tab.type('one two!')
-  assert.deepEqual(await tab.answer(), [says('ONE two!')])
+  assert.deepEqual([await tab.answer(), await tab.settle(), tab.asked.length], [[], [says('ONE two!')], 1]) // it waits for the other's pause
 })
 
 await test('typing whose acks were lost is not merged with itself', async () => {
   const tab = await editorTab()
   for (const text of ['one t', 'one tea', 'one team']) await tab.type(text)
-  await tab.comeBack(says('one tea'))
-  assert.deepEqual([tab.shows(), (await tab.answer()).at(-1), tab.events], ['one team', says('one team'), []])
+  tab.loseAcks(2)
+  await tab.comeBack()
+  assert.deepEqual([tab.shows(), await tab.settle(), tab.events], ['one team', [says('one team')], []])
 })
 
 await test('typing whose ack was lost is not doubled when others have added to it', async () => {
   const tab = await editorTab()
   await tab.type('one two see')
+  tab.loseAcks()
   tab.client.connection.stop()
   await tab.type('one two see you')
   await tab.comeBack(says('one two see zebras'))
-  assert.equal(tab.shows(), 'one two see you zebras')
+  assert.deepEqual(await tab.settle(), [says('one two see you zebras')])
 })
 
-await test('typing whose ack was lost after a merge on its way is not doubled', async () => {
+await test('typing that was lost on its way is not taken for the same words of someone else', async () => {
   const tab = await editorTab()
-  await tab.type('one two he')
-  tab.others(says('ONE two'))
+  await tab.type('one two\nI ')
   tab.client.connection.stop()
-  tab.frame()
-  await tab.type('ONE two hello')
-  await tab.comeBack(says('one two he'))
-  assert.equal(tab.shows(), 'ONE two hello')
+  await tab.type('one two\nI can come')
+  await tab.comeBack(says('one two\nI am away'))
+  assert.deepEqual(await tab.settle(), [says('one two\nI am away\nI can come')])
 })
 
 await test('typing that another tab has sent meanwhile is not doubled', async () => {
+  for (const isSealed of [true, false]) {
+    const tab = await editorTab()
+    tab.client.connection.stop()
+    await tab.type('one two he')
+    const [{ tab: id, number, patch }] = tab.client.pending.edits
+    tab.room.receive({ type: 'patch', messageId: `${id}.${number}`, documentPatches: [patch] })
+    if (isSealed) for (const event of ['frozen', 'shown'] as const) tab.happen(event)
+    await tab.type('one two hello')
+    await tab.comeBack()
+    await tab.settle()
+    assert.deepEqual([tab.shows(), tab.events.length, tab.client.state.status], isSealed ? ['one two hello', 0, 'saved'] : ['one two he', 1, 'saved'])
+    if (!isSealed) assert.match(String(tab.events[0].words), /hello/)
+  }
+})
+
+await test('without its receipt, typing is handed back unless the text shows whether the room has it', async () => {
+  for (const [arrives, missed, text, events] of [
+    [1, {}, 'one two three', []],
+    [0, {}, 'one two three', []],
+    [1, says('ONE two t'), 'ONE two t', [['conflict', 'one two three']]],
+  ] as const) {
+    const tab = await editorTab()
+    await tab.type('one two t')
+    tab.loseAcks(arrives)
+    tab.client.connection.stop()
+    await tab.type('one two three')
+    tab.room.receipts.clear()
+    await tab.comeBack(missed, { receiptsFrom: 100 })
+    await tab.settle()
+    assert.deepEqual([tab.room.state['n/text']!.content, told(tab)], [text, events])
+  }
+})
+
+await test('without conditions on the server, a text waits with an error until they return', async () => {
+  const tab = await editorTab()
+  await tab.comeBack({}, { conditions: undefined })
+  await tab.set(note, { x: 7 })
+  await tab.type('one two three')
+  assert.deepEqual([await tab.answer(), tab.client.state.status, tab.events.length], [[{ [note]: { x: 7 } }], 'saving', 1])
+  assert.match(String(tab.events[0].error), /no conditional edits/)
+  await pass(2000)
+  assert.ok(tab.sent.some(({ type }) => type === 'reconnect'))
+  for (const message of [{ type: 'session', canWrite: true, conditions: true }, { type: 'synced' }]) tab.hear({ ...message, timestamp: tab.room.timestamp })
+  assert.deepEqual([await tab.answer(), tab.client.state.status, tab.events.length], [[says('one two three')], 'saved', 1])
+})
+
+await test('a logout leaves a text stored if the server has no conditions', async () => {
   const tab = await editorTab()
   tab.client.connection.stop()
-  await tab.type('one two he')
-  tab.happen('frozen')
-  tab.happen('shown')
-  await tab.type('one two hello')
-  await tab.comeBack(says('one two he'))
-  assert.equal(tab.shows(), 'one two hello')
+  await tab.type('one two three')
+  await tab.client.close()
+  const { left } = await logOut(tab, {}, false)
+  assert.deepEqual(await tab.answer(), [])
+  assert.match((await left)[0].problem!, /^server: .*no conditional edits/)
+})
+
+await test('an ack that contradicts the confirmed state has the document fetched once', async () => {
+  for (const isCured of [true, false]) {
+    const tab = await editorTab()
+    tab.room.write(says('ONE two'))
+    await tab.type('one two!')
+    await tab.answer()
+    assert.equal(tab.sent.splice(0).find(({ type }) => type === 'reconnect')!.lastTimestamp, 0)
+    const document = { ...board, 'n/text': { _exists: true, content: isCured ? 'ONE two' : 'one two' } }
+    for (const message of [{ type: 'patch', clientId: '', documentPatches: [document] }, { type: 'synced' }]) tab.hear({ ...message, timestamp: tab.room.timestamp })
+    assert.deepEqual([await tab.settle(), told(tab)], isCured ? [[says('ONE two!')], []] : [[], [['conflict', 'one two!']]])
+    assert.equal(tab.client.state.status, 'saved')
+  }
+})
+
+await test('the edits that release 0.10 has merged after sending them are sent in their first form', async () => {
+  for (const hasArrived of [true, false]) {
+    const browser = newBrowser()
+    const room = new StandInRoom(board)
+    const edit = { tab: 'old', time: 1, fromEditor: true, versions: { text: null }, madeAt: 1, patch: says('ONE two three') }
+    const sent = { ...edit, number: 1, sentAt: 1, bases: says('ONE two'), sentTexts: { 'n/text': { base: 'one two', mine: 'one two t' } } }
+    const unsent = { ...edit, number: 2, bases: says('ONE two three'), lost: { 'n/text': 'A lost sentence' } }
+    await (await browser.disk()).write([sent, unsent].map((edit) => [`users/ada/board/edits/old.${edit.number}`, edit]))
+    room.write(says('ONE two'))
+    if (hasArrived) room.receive({ type: 'patch', messageId: 'old.1', documentPatches: [says('one two t')] })
+    const tab = await member(room, build, { editor: {} }, browser)
+    await tab.settle()
+    assert.deepEqual([room.state['n/text']!.content, tab.events.flatMap(({ words }) => words ?? [])], ['ONE two three', ['A lost sentence']])
+  }
 })
 
 for (const line of ['is cut', 'is dead']) {
@@ -137,33 +213,19 @@ for (const line of ['is cut', 'is dead']) {
       if (line === 'is cut') tab.client.connection.stop()
       await tab.type(`one two ${mine}`)
       await tab.comeBack(says(`one two ${theirs}`))
-      assert.deepEqual(await tab.answer(), [says('one two 15 150')])
+      assert.deepEqual(await tab.settle(), [says('one two 15 150')])
     }
   })
 }
 
-await test('a page that comes back keeps its typing back while it may have missed a turn', async () => {
-  for (const [sessions, missed, atOnce] of [[2, says('one two more'), false], [1, says('one two more'), true], [2, {}, true]] as const) {
-    const tab = await editorTab()
-    await tab.comeBack(missed)
-    tab.hear({ type: 'clientCount', count: sessions })
-    const typed = `new ${String(tab.shows())}`
-    await tab.type(typed)
-    const early = await tab.answer()
-    await pass(2000)
-    assert.deepEqual([early, await tab.answer()], atOnce ? [[says(typed)], []] : [[], [says(typed)]])
-  }
-})
+type Hearer = { hear(message: object): unknown }
 
-await test("an offline edit takes no turn, since its page may have missed another's", async () => {
-  const tab = await editorTab()
-  tab.end(1012)
-  await tab.type('one twos')
-  await pass(15_000)
-  await tab.join(says('one two more'))
-  await pass(50)
-  assert.deepEqual(tab.sent.flatMap(({ documentPatches }) => documentPatches ?? []), [says('one twos more')])
-})
+/** Has the room handle a page's edit, and returns the function that tells a page of it. */
+function deliver(room: StandInRoom, writer: Hearer, edit: Frame, send = (arrive: () => void) => arrive()) {
+  const ack = room.receive(edit)
+  const broadcast = { type: 'patch', clientId: 'page', documentPatches: edit.documentPatches, timestamp: ack.timestamp }
+  return (page: Hearer) => (page === writer || !('applied' in ack)) && send(() => page.hear(page === writer ? ack : broadcast))
+}
 
 const inEnglish = { name: 'words', first: ' team blue wanx\bts this and that too', second: ' goals for marz\bch, april and may', text: 'one team blue wants this and that too two goals for march, april and may' }
 const inSentences = { name: 'sentences', first: '. Call Ada, then Bob. Ask', second: ' days. Ship it! Rest.', text: 'one. Call Ada, then Bob. Ask two days. Ship it! Rest.' }
@@ -173,14 +235,14 @@ for (const [delay, seeds, { name, first, second, text }] of [[0, 10, inEnglish],
   await test(`two pages that type ${name} in one text at once lose no letter, ${delay} ms from the room`, async () => {
     for (let seed = 0; seed < seeds; seed++) {
       const random = new Random(seed)
+      const room = new StandInRoom(board)
       const typists = [
-        { tab: await editorTab(), keys: [...first], caret: 3, text: 'one two' },
-        { tab: await editorTab(), keys: [...second], caret: 7, text: 'one two' },
+        { tab: await editorTab(newBrowser(), room), keys: [...first], caret: 3, text: 'one two' },
+        { tab: await editorTab(newBrowser(), room), keys: [...second], caret: 7, text: 'one two' },
       ]
       for (const { tab } of typists) tab.client.connection.platform.random = () => random.below(100) / 100
       const underWay: { at: number; arrive: () => void }[] = []
       const send = (arrive: () => void) => underWay.push({ at: clock.now + delay, arrive })
-      let timestamp = 1
       for (let tick = 0; tick < 1200; tick++) {
         for (const typist of typists) {
           const { tab, keys } = typist
@@ -193,13 +255,9 @@ for (const [delay, seeds, { name, first, second, text }] of [[0, 10, inEnglish],
             Object.assign(typist, { text: before + shown.slice(typist.caret), caret: before.length })
             tab.canvas.set('n/text', { content: typist.text })
           }
-          for (const { type, messageId, documentPatches } of tab.sent.splice(0)) {
-            if (type === 'ping') tab.hear({ type: 'pong' })
-            if (!documentPatches) continue
-            send(() => {
-              const change = { timestamp: ++timestamp, messageId }
-              for (const other of typists) send(() => other.tab.hear(other === typist ? { ...change, type: 'ack' } : { ...change, type: 'patch', clientId: 'page', documentPatches }))
-            })
+          for (const edit of tab.sent.splice(0)) {
+            if (edit.type === 'ping') tab.hear({ type: 'pong' })
+            if (edit.documentPatches) send(() => typists.map(({ tab }) => tab).forEach(deliver(room, tab, edit, send)))
           }
         }
         clock.advance(17)
@@ -215,20 +273,14 @@ for (const [delay, seeds, { name, first, second, text }] of [[0, 10, inEnglish],
 
 /** Lets two pages write at once, and returns what each shows in the end. The first page's write reaches the room first. */
 async function crossingWrites(base: string, texts: string[]): Promise<unknown[]> {
-  const tabs = [await editorTab(), await editorTab()]
-  let timestamp = 2
-  for (const [n, tab] of tabs.entries()) {
-    tab.others(says(base))
-    tab.frame()
-    await tab.type(texts[n])
-  }
+  const room = new StandInRoom({ ...board, 'n/text': { _exists: true, content: base } })
+  const tabs = [await editorTab(newBrowser(), room), await editorTab(newBrowser(), room)]
+  for (const [n, tab] of tabs.entries()) await tab.type(texts[n])
   for (let round = 0; round < 100; round++) {
     for (const tab of tabs) {
-      for (const { type, messageId, documentPatches } of tab.sent.splice(0)) {
-        if (type === 'ping') tab.hear({ type: 'pong' })
-        if (!documentPatches) continue
-        const change = { timestamp: ++timestamp, messageId }
-        for (const other of tabs) other.hear(other === tab ? { ...change, type: 'ack' } : { ...change, type: 'patch', clientId: 'page', documentPatches })
+      for (const edit of tab.sent.splice(0)) {
+        if (edit.type === 'ping') tab.hear({ type: 'pong' })
+        if (edit.documentPatches) tabs.forEach(deliver(room, tab, edit))
       }
       tab.frame()
     }
@@ -261,7 +313,7 @@ await test('words that overlap, or whose note is gone, come in an event', async 
     const tab = await editorTab()
     for (const text of ['one th', 'one three']) await tab.type(text)
     await tab.comeBack(missed)
-    await tab.answer()
+    await tab.settle()
     assert.deepEqual(tab.events.map((event) => [event.key, event.rule, event.words]), [['n/text', rule, words]])
   }
 })
@@ -278,8 +330,9 @@ await test('a deletion of words that someone else has changed gives way, and the
 await test('words that the room had stored before others changed them raise nothing', async () => {
   const tab = await editorTab()
   await tab.type('one three')
+  tab.loseAcks()
   await tab.comeBack(says('one six'))
-  await tab.answer({ applied: [] })
+  await tab.answer()
   assert.deepEqual([tab.shows(), await tab.answer(), tab.events], ['one six', [], []])
 })
 
@@ -288,11 +341,8 @@ await test('a logout merges the text of a board that is not open', async () => {
   tab.client.connection.stop()
   await tab.type('one two!')
   await tab.client.close()
-  void sendUnsent(tab.client.persistence.platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: (room) => token(room, true, 'ada') })
-  await pass(0)
-  tab.fire('open')
-  for (const message of [{ type: 'session', canWrite: true }, { type: 'patch', clientId: '', documentPatches: [says('ONE two')] }, { type: 'synced' }]) tab.hear({ ...message, timestamp: 2 })
-  assert.deepEqual(await tab.answer(), [says('ONE two!')])
+  await logOut(tab, says('ONE two'))
+  assert.deepEqual(await tab.settle(), [says('ONE two!')])
 })
 
 for (const isOpen of [false, true]) {
@@ -301,16 +351,13 @@ for (const isOpen of [false, true]) {
     const other = isOpen ? await editorTab(browser) : undefined
     const tab = await editorTab(browser)
     const { platform } = tab.client.persistence
-    const logOut = () => sendUnsent(platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: (room) => token(room, true, 'ada') })
+    const logOutAgain = () => sendUnsent(platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: (room) => token(room, true, 'ada') })
     tab.client.connection.stop()
     await tab.type('one mine')
     await tab.client.close()
-    const left = logOut()
-    await pass(0)
-    tab.fire('open')
-    for (const message of [{ type: 'session', canWrite: true }, { type: 'patch', clientId: '', documentPatches: [says('one theirs')] }, { type: 'synced' }]) tab.hear({ ...message, timestamp: 2 })
+    const { left } = await logOut(tab, says('one theirs'))
     await tab.answer()
-    for (const result of [await left, await logOut()])
+    for (const result of [await left, await logOutAgain()])
       assert.deepEqual(result.map(({ room, problem, lostWords }) => [room, problem?.split(':')[0], lostWords?.map(({ rule, words }) => [rule, words])]), [['board', 'refused', [['conflict', 'one mine']]]])
     const { events } = other ?? (await openTab({ build, browser }, { editor: null, user: 'ada' }))
     await pass(4000)
@@ -322,9 +369,98 @@ await test("a refusal of a text has the user's words once, and a refusal of some
   const tab = await editorTab()
   await tab.type('<p>one two mine</p>')
   const refused = [{ key: 'n/text', field: 'content', rule: 'html' }, { key: 'n/text', field: 'fontSize', rule: 'role' }, { key: 'n/text', field: 'content', rule: 'role' }, { key: 'n/text', rule: 'role' }, { key: 'n/block', rule: 'role' }]
-  await tab.answer({ applied: [], refused })
-  await pass(0)
+  tab.client.flush() // as `saved` does, which does not wait for the user's pause
+  await tab.refuse(refused)
   assert.deepEqual(tab.events.map(({ words }) => words), [undefined, undefined, 'one two mine', undefined, undefined])
+})
+
+await test('a sentence that is typed into a text which the user may not change comes back whole, once, with the reason', async () => {
+  for (const keysPerAnswer of [1, 3]) {
+    const tab = await editorTab()
+    const refuse = () => tab.refuse([{ key: 'n/text', field: 'content', rule: 'role' }])
+    for (const [i, key] of [...' mass. times'].entries()) {
+      await tab.type(String(tab.shows()) + key)
+      if (i % keysPerAnswer === keysPerAnswer - 1) await refuse()
+    }
+    await pass(2000)
+    await refuse()
+    assert.deepEqual([tab.shows(), told(tab), tab.client.state.status], ['one two', [['role', 'one two mass. times']], 'saved'])
+  }
+})
+
+const inFrame: Patch = { 'n/block': { parentId: 'f' } }
+
+for (const sender of ['the page', 'a logout']) {
+  await test(`a shape in which someone has written outlasts its deletion and its frame's, sent by ${sender}`, async () => {
+    const tab = await editorTab()
+    tab.others(inFrame)
+    tab.frame()
+    tab.client.connection.stop()
+    for (const id of ['n', 'f']) tab.canvas.removeEntity(id)
+    tab.frame()
+    if (sender === 'the page') await tab.comeBack(says('one two three'))
+    else await tab.client.close().then(() => logOut(tab, says('one two three')))
+    assert.deepEqual(await tab.settle(), [{ 'f/block': { _exists: false }, 'n/block': { parentId: null, position: [101, 101] } }])
+    if (sender === 'the page') assert.deepEqual([tab.shows(), tab.events.map(({ values }) => values)], ['one two three', [{ _exists: false }]])
+  })
+}
+
+await test('a deletion goes through if the user has seen the words, and its undo brings back what the room had last', async () => {
+  const tab = await editorTab()
+  tab.client.connection.stop()
+  tab.canvas.removeEntity('n')
+  tab.frame()
+  await tab.comeBack({ ...says('<em>one</em>'), 'n/block': { position: [5, 5] } })
+  await tab.settle()
+  assert.deepEqual([tab.room.state['n/text'], tab.events], [undefined, []])
+  await tab.undo()
+  await tab.settle()
+  assert.deepEqual([tab.room.state['n/text']!.content, tab.room.state['n/block']!.position], ['<em>one</em>', [5, 5]])
+})
+
+await test('a deletion gives way to words that have arrived since the last frame', async () => {
+  const tab = await editorTab()
+  tab.others(says('one two three'))
+  tab.canvas.removeEntity('n')
+  assert.deepEqual([tab.shows(), await tab.settle(), told(tab)], ['one two three', [], [['conflict', '']]])
+})
+
+await test('the undos behind a deletion that was not carried out keep the words that held it up', async () => {
+  const tab = await editorTab()
+  await tab.type('one two mine')
+  await tab.answer()
+  tab.frame()
+  tab.client.connection.stop()
+  tab.canvas.removeEntity('n')
+  tab.frame()
+  await tab.comeBack(says('theirs one two mine'))
+  await tab.undo()
+  await tab.undo()
+  assert.deepEqual(await tab.settle(), [says('theirs one two')])
+})
+
+for (const isOnline of [true, false]) {
+  await test(`the undo of a creation leaves the shape with other people's words (online: ${isOnline})`, async () => {
+    const tab = await editorTab()
+    tab.canvas.add({ 'new/block': { position: [1, 1] }, 'new/text': { content: 'Mine' } })
+    tab.frame()
+    await tab.answer()
+    if (isOnline) for (const content of ['Mine ', 'Mine t', 'Mine theirs']) (tab.others({ 'new/text': { content } }), tab.frame())
+    else tab.client.connection.stop()
+    await tab.undo()
+    if (!isOnline) await tab.comeBack({ 'new/text': { content: 'Mine theirs' } })
+    await tab.settle()
+    assert.deepEqual([String(tab.room.state['new/text']?.content).trim(), !!tab.room.state['new/block'], told(tab)], ['theirs', true, [['conflict', '']]])
+  })
+}
+
+await test('an undo that conflicts says so', async () => {
+  const tab = await editorTab()
+  await tab.type('one three')
+  await tab.answer()
+  tab.others(says('one six'))
+  await tab.undo()
+  assert.deepEqual([await tab.settle(), told(tab)], [[], [['conflict', 'one two']]])
 })
 
 await test("an undo takes back only the user's own words", async () => {
@@ -333,7 +469,7 @@ await test("an undo takes back only the user's own words", async () => {
   await tab.answer()
   tab.others(says('theirs one two mine'))
   await tab.undo()
-  assert.deepEqual(await tab.answer(), [says('theirs one two')])
+  assert.deepEqual(await tab.settle(), [says('theirs one two')])
 })
 
 await test('the undo of a deletion brings back the words that were typed just before it', async () => {
@@ -366,7 +502,8 @@ await test('an undo is sent if the room has applied the edit', async () => {
     if (remove) tab.canvas.removeEntity('title')
     await tab.set(remove ? 'line/Stroke' : note, { x: 5 })
     await tab.undo()
-    await tab.comeBack({ [note]: remove ? { _exists: false } : { x: 5 } })
+    tab.loseAcks(1)
+    await tab.comeBack()
     assert.equal((await tab.answer()).at(-1)![note].x, 1)
   }
 })

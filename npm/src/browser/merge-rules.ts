@@ -1,7 +1,8 @@
 // Gives each field of the application's document its rule for merging, from the option `merge` and from the field's type.
 import { editorRules, isEditorComponent, isSentWhole } from './editor/fields.js'
 import type { FieldRule, MergeRules } from './kinds.js'
-import { isEmpty, mapValues } from './patch.js'
+import { componentNameOf, isEmpty, mapValues } from './patch.js'
+import type { Change } from './rebase.js'
 import type { Def, FieldDef } from './schema.js'
 import type { MergeKind, MergeOption } from './types.js'
 
@@ -79,15 +80,16 @@ export function mergeRulesOf(defs: Def[], option: MergeOption | undefined, hasEd
 }
 
 /**
- * Returns a function that applies the option of a sender without the store to the rules that an edit has stored. Such a sender knows a
- * field's bounds only from those.
+ * Returns a function that applies the option of a sender without the store to the rules that an edit has stored for its components. Such a
+ * sender knows a field's bounds, and the fields that the option does not name, only from those.
  */
-export function overridesOf(caller: string, option: MergeOption | undefined): (stored?: MergeRules) => MergeRules {
+export function overridesOf(caller: string, option: MergeOption | undefined): (change: Change) => MergeRules {
   const named = entriesOf(caller, option)
   const blanks = { text: '', set: [], counter: 0 }
-  return (stored = {}) => {
-    const rules = mapValues(stored, (fields) => ({ ...fields }))
-    for (const [component, field, kind] of named) {
+  return ({ patch, merge = {} }) => {
+    const rules = mapValues(merge, (fields) => ({ ...fields }))
+    const components = new Set(Object.keys(patch).map(componentNameOf))
+    for (const [component, field, kind] of named.filter(([component]) => components.has(component))) {
       const fields = (rules[component] ??= {})
       if (kind === 'last') delete fields[field]
       else if (fields[field]?.kind !== 'html') fields[field] = { blank: blanks[kind], ...fields[field], kind }

@@ -9,6 +9,7 @@ import { RemoteFiles } from './files/remote.js'
 import { Connection, socketUrlOf } from './connection.js'
 import { Locks } from './locks.js'
 import type { MergeRules } from './kinds.js'
+import type { Change } from './rebase.js'
 import { componentNameOf } from './patch.js'
 import { Pending } from './pending.js'
 import type { Edit } from './pending.js'
@@ -44,7 +45,7 @@ export class UnsentWorkSender implements SessionOwner {
     readonly board: StoredBoard,
     readonly options: SendOptions,
     /** Applies the option `merge` to the rules of an edit. */
-    readonly withOverrides: (stored?: MergeRules) => MergeRules,
+    readonly withOverrides: (change: Change) => MergeRules,
   ) {
     const confirmed = new Confirmed((key) => this.#storage.copy.markDirty(key))
     this.pending = new Pending(
@@ -81,7 +82,7 @@ export class UnsentWorkSender implements SessionOwner {
     const { signal } = this.options
     const abort = () => this.connection.stop(undefined, 'the signal has ended the attempt')
     await this.#storage.load(() => true)
-    for (const edit of this.pending.edits) if (edit.bases) edit.merge = this.withOverrides(edit.merge)
+    for (const edit of this.pending.edits) if (edit.bases) edit.merge = this.withOverrides(edit)
     const problem = await new Promise<string | undefined>((resolve) => {
       this.#finish = resolve
       signal?.addEventListener('abort', abort)
@@ -156,7 +157,7 @@ export class UnsentWorkSender implements SessionOwner {
 
   onJoined(): void {
     const { initialState = {}, merge } = this.pending.edits.find(({ initialState }) => initialState) ?? {}
-    this.pending.seedEmptyRoom(initialState, merge)
+    this.pending.seedEmptyRoom(initialState, this.withOverrides({ patch: initialState, merge }))
     if (!this.pending.edits.some((edit) => this.#needsDefinitions(edit))) return
     this.#finish('conflict: open the board to send this work')
     this.connection.stop()

@@ -26,6 +26,10 @@ export interface Frame {
   since?: number
   documentPatches?: Patch[]
   ephemeralPatches?: Patch[]
+  /** The conditions of an edit. */
+  expect?: Patch
+  after?: string
+  first?: number
 }
 
 export interface Answer {

@@ -21,7 +21,7 @@ export function crossesBorder(passage: Versions, text: Versions): boolean {
   const isUnique = (part: string) => countsOf(part).every((count) => count <= 1)
   // The user may have gone on editing the letters that have moved. But a deleted passage that begins like a new one is another item of a list.
   const hasPartlyMoved = (letters: string[]) =>
-    letters.every(isUnique) && letters.some(hasMoved) && (passage.mine.length > 0 || !hasMoved(letters[0]!))
+    letters.every(isUnique) && letters.some(hasMoved)
   const { from, to, start, end } = trimHunk(old, next)
   return [old.slice(from, to), next.slice(start, end)].some((part) => part !== '' && (hasMoved(part) || hasPartlyMoved([...part])))
 }

@@ -1,0 +1,167 @@
+// An application's own fields: buffers, the kinds of the option `merge`, and the defaults.
+import assert from 'node:assert/strict'
+import { beforeEach, test } from 'node:test'
+import { defineCanvasComponent } from '@woven-ecs/canvas-store'
+import { field } from '@woven-ecs/core'
+import type { MergeOption } from '../../../npm/src/browser/types'
+import { sendUnsent } from '../../../npm/src/browser/unsent'
+import { pass } from './browser/bench'
+import { clock } from './browser/clock'
+import { member } from './browser/member'
+import { StandInRoom } from './browser/room'
+import { Random } from './random'
+import { token } from './site/site'
+import type { Fields } from './view'
+
+const build = {
+  note: defineCanvasComponent(
+    { name: 'note', sync: 'document' },
+    { text: field.string().max(100), name: field.string().max(64), likes: field.uint8(), tags: field.array(field.string().max(8), 3), cells: field.buffer(field.float32()).size(4) },
+  ),
+}
+const key = 'n/note'
+const stored = { text: 'ship on Monday', name: 'a', likes: 5, tags: ['old'], cells: [0.1, 0, 0, 0] }
+const merge: MergeOption = { 'note.text': 'text', 'note.likes': 'counter', 'note.tags': 'set' }
+
+const newRoom = () => new StandInRoom({ [key]: { _exists: true, ...stored } })
+const open = (option?: MergeOption, room = newRoom()) => member(room, build, { merge: option })
+
+beforeEach(() => clock.reset())
+
+for (const [name, option, mine, theirs, both, afterUndo] of [
+  ['text', merge, { text: 'sail on Monday' }, { text: 'ship on Friday' }, { text: 'sail on Friday' }, { text: 'ship on Friday' }],
+  ['set', merge, { tags: ['mine'] }, { tags: ['old', 'theirs'] }, { tags: ['theirs', 'mine'] }, { tags: ['theirs', 'old'] }],
+  ['counter', merge, { likes: 6 }, { likes: 6 }, { likes: 7 }, { likes: 6 }],
+  ['buffer', undefined, { cells: [0.1, 1, 0, 0] }, { cells: [0.5, 0, 2, 2] }, { cells: [0.5, 1, 2, 2] }, { cells: [0.5, 0, 2, 2] }],
+  ['short string', undefined, { name: 'mine' }, { name: 'theirs' }, { name: 'mine' }, { name: 'a' }],
+  ['string that is named last', { 'note.text': 'last' }, { text: 'mine' }, { text: 'theirs' }, { text: 'mine' }, { text: 'ship on Monday' }],
+] as [string, MergeOption | undefined, Fields, Fields, Fields, Fields][]) {
+  for (const way of ['offline', 'on its way', 'on a lost socket']) {
+    await test(`a change of a ${name} crosses another ${way}, and is undone`, async () => {
+      const tab = await open(option)
+      if (way === 'offline') tab.client.connection.stop()
+      await tab.set(key, mine)
+      if (way === 'on its way') tab.others({ [key]: theirs })
+      else await tab.comeBack({ [key]: theirs })
+      await tab.settle()
+      assert.deepEqual([tab.room.state[key], tab.events], [{ _exists: true, ...stored, ...both }, []])
+      await tab.undo()
+      await tab.settle()
+      assert.deepEqual([tab.room.state[key], tab.events], [{ _exists: true, ...stored, ...afterUndo }, []])
+    })
+  }
+}
+
+for (const [name, option, mine, theirs] of [
+  ['a long string without a kind', undefined, { text: 'sail on Monday' }, { text: 'ship on Friday' }],
+  ['a list of strings without a kind', undefined, { tags: ['mine'] }, { tags: ['theirs'] }],
+  ['a text that would be too long', merge, { text: `${'a'.repeat(60)} ship on Monday` }, { text: `ship on Monday ${'b'.repeat(60)}` }],
+  ['a set that would be too long', merge, { tags: ['old', 'a'] }, { tags: ['old', 'b', 'c'] }],
+  ['a counter that would be negative', merge, { likes: 2 }, { likes: 1 }],
+] as [string, MergeOption | undefined, Fields, Fields][]) {
+  await test(`${name} keeps the room's value, and the user gets theirs back`, async () => {
+    const tab = await open(option)
+    await tab.set(key, mine)
+    tab.others({ [key]: theirs })
+    assert.deepEqual([await tab.settle(), tab.events.map(({ rule, values }) => [rule, values])], [[], [['conflict', mine]]])
+  })
+}
+
+await test('a difference counts once after a lost ack, and is reported if its receipt is gone', async () => {
+  for (const hasReceipt of [true, false]) {
+    const tab = await open(merge)
+    await tab.set(key, { likes: 6 })
+    tab.loseAcks()
+    if (!hasReceipt) tab.room.receipts.clear()
+    await tab.comeBack({ [key]: { likes: 5 } }, { receiptsFrom: 100 })
+    assert.deepEqual([await tab.settle(), tab.events.map(({ difference }) => difference)], [[], hasReceipt ? [] : [1]])
+  }
+})
+
+await test('only words hold up a deletion, and only words are reported when their component is gone', async () => {
+  for (const [change, hasWords] of [[{ text: 'ship on Monday!' }, true], [{ likes: 9, tags: ['new'], name: 'b' }, false]] as [Fields, boolean][]) {
+    for (const option of hasWords ? [merge, undefined] : [merge]) {
+      const [deleter, writer] = [await open(option), await open(option)]
+      deleter.canvas.removeEntity('n')
+      deleter.frame()
+      await deleter.comeBack({ [key]: change })
+      await writer.set(key, change)
+      await writer.comeBack({ [key]: { _exists: false } })
+      for (const tab of [deleter, writer]) await tab.settle()
+      assert.deepEqual([!!deleter.room.state[key], writer.events.map(({ rule, words }) => [rule, words])], [hasWords, hasWords ? [['deleted', change.text]] : []])
+    }
+  }
+})
+
+await test('two pages that create one component merge it', async () => {
+  const tab = await open(merge)
+  tab.canvas.add({ 'm/note': { likes: 1, tags: ['mine'] } })
+  tab.frame()
+  await tab.comeBack({ 'm/note': { _exists: true, text: 'Theirs', likes: 1, tags: ['theirs'] } })
+  await tab.settle()
+  const { text, likes, tags } = tab.room.state['m/note']!
+  assert.deepEqual([text, likes, tags, tab.events], ['Theirs', 2, ['theirs', 'mine'], []])
+})
+
+await test('a logout merges by the rules of the page that has made the edit', async () => {
+  const tab = await open(merge)
+  tab.client.connection.stop()
+  await tab.set(key, { likes: 6, cells: [0.1, 1, 0, 0] })
+  await tab.client.close()
+  const missed = { [key]: { likes: 8, cells: [0.1, 0, 2, 0] } }
+  const timestamp = tab.room.write(missed)
+  const left = sendUnsent(tab.client.persistence.platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: (room) => token(room, true, 'ada') })
+  await pass(0)
+  tab.fire('open')
+  for (const message of [{ type: 'session', canWrite: true, conditions: true }, { type: 'patch', clientId: '', documentPatches: [missed] }, { type: 'synced' }]) tab.hear({ ...message, timestamp })
+  await tab.settle()
+  assert.deepEqual([await left, tab.room.state[key]!.likes, tab.room.state[key]!.cells], [[], 9, [0.1, 1, 2, 0]])
+})
+
+await test('a name or a kind that does not fit the schema throws', async () => {
+  for (const [option, problem] of [
+    [{ text: 'text' }, /"text", which names no component and field/],
+    [{ 'Note.text': 'text' }, /no component "Note"/],
+    [{ 'Cursor.tags': 'set' }, /no component "Cursor" with sync: 'document'/],
+    [{ 'note.txt': 'text' }, /the fields of "note" are .*text, name/],
+    [{ 'note.text': 'sum' }, /the kinds are text, set, counter and last/],
+    [{ 'note.text': 'counter' }, /which is a string; that kind needs a number/],
+    [['note.text'], /needs an object for merge/],
+  ] as [MergeOption, RegExp][]) {
+    await assert.rejects(open(option), problem)
+  }
+})
+
+await test('fifty pages that each add 1 within a second reach 50 within ten seconds, at a round trip of 100 ms', async (t) => {
+  const random = new Random(1)
+  const room = new StandInRoom({ [key]: { _exists: true, ...stored, likes: 0 } })
+  const tabs: Awaited<ReturnType<typeof open>>[] = []
+  while (tabs.length < 50) tabs.push(await open(merge, room))
+  const start = clock.now
+  const underWay: { at: number; arrive: () => void }[] = []
+  const send = (arrive: () => void) => underWay.push({ at: clock.now + 50, arrive })
+  let attempts = 0
+  for (const tab of tabs) {
+    tab.client.connection.platform.random = () => random.below(1000) / 1000
+    setTimeout(() => (tab.canvas.set(key, { likes: Number(tab.value(key, 'likes')) + 1 }), tab.frame()), random.below(1000))
+  }
+  while (room.state[key]!.likes !== 50 && clock.now - start < 10_000) {
+    for (const tab of tabs) {
+      for (const edit of tab.sent.splice(0)) {
+        if (edit.type === 'ping') tab.hear({ type: 'pong' })
+        if (!edit.documentPatches) continue
+        attempts++
+        send(() => {
+          const ack = room.receive(edit)
+          const broadcast = { type: 'patch', clientId: 'page', documentPatches: edit.documentPatches, timestamp: ack.timestamp }
+          for (const other of 'applied' in ack ? [tab] : tabs) send(() => other.hear(other === tab ? ack : broadcast))
+        })
+      }
+    }
+    clock.advance(5)
+    while (underWay[0]?.at <= clock.now) underWay.shift()!.arrive()
+  }
+  t.diagnostic(`${clock.now - start} ms on the pages' clock, ${attempts} edits`)
+  assert.equal(room.state[key]!.likes, 50)
+  assert.ok(attempts <= 10 * tabs.length, `${attempts} edits`)
+})
