@@ -5,7 +5,7 @@ import { defineCanvasComponent } from '@woven-ecs/canvas-store'
 import { field } from '@woven-ecs/core'
 import type { MergeOption } from '../../../npm/src/browser/types'
 import { sendUnsent } from '../../../npm/src/browser/unsent'
-import { pass } from './browser/bench'
+import { newBrowser, pass } from './browser/bench'
 import { clock } from './browser/clock'
 import { member } from './browser/member'
 import { StandInRoom } from './browser/room'
@@ -136,7 +136,7 @@ await test('fifty pages that each add 1 within a second reach 50 within ten seco
   const random = new Random(1)
   const room = new StandInRoom({ [key]: { _exists: true, ...stored, likes: 0 } })
   const tabs: Awaited<ReturnType<typeof open>>[] = []
-  while (tabs.length < 50) tabs.push(await open(merge, room))
+  while (tabs.length < 50) tabs.push(await member(room, build, { merge }, newBrowser(`page${tabs.length}-`)))
   const start = clock.now
   const underWay: { at: number; arrive: () => void }[] = []
   const send = (arrive: () => void) => underWay.push({ at: clock.now + 50, arrive })

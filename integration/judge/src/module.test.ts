@@ -52,7 +52,7 @@ await test('saved waits for an edit that no frame has taken, and a refusal snaps
   assert.equal(tab.client.state.status, 'saving')
   tab.ack(2, { applied: [{ [note]: { y: 6 } }], refused: [{ key: note, rule: 'range' }] })
   assert.equal(await saved, 'saved')
-  assert.deepEqual([tab.frame()[note], tab.events], [{ x: 1, y: 6, text: 'title' }, [{ bell: true }, { key: note, rule: 'range' }]])
+  assert.deepEqual([tab.frame()[note], tab.events], [{ x: 1, y: 6, text: 'title' }, [{ bell: true }, { key: note, rule: 'range', values: { x: 5 } }]])
   tab.hear({ type: 'session', canWrite: false, role: 'guest' })
   assert.deepEqual([tab.client.state.canWrite, tab.client.state.role], [false, 'guest'])
 })

@@ -237,8 +237,8 @@ for (const [delay, seeds, { name, first, second, text }] of [[0, 10, inEnglish],
       const random = new Random(seed)
       const room = new StandInRoom(board)
       const typists = [
-        { tab: await editorTab(newBrowser(), room), keys: [...first], caret: 3, text: 'one two' },
-        { tab: await editorTab(newBrowser(), room), keys: [...second], caret: 7, text: 'one two' },
+        { tab: await editorTab(newBrowser('ada'), room), keys: [...first], caret: 3, text: 'one two' },
+        { tab: await editorTab(newBrowser('bob'), room), keys: [...second], caret: 7, text: 'one two' },
       ]
       for (const { tab } of typists) tab.client.connection.platform.random = () => random.below(100) / 100
       const underWay: { at: number; arrive: () => void }[] = []
@@ -274,7 +274,7 @@ for (const [delay, seeds, { name, first, second, text }] of [[0, 10, inEnglish],
 /** Lets two pages write at once, and returns what each shows in the end. The first page's write reaches the room first. */
 async function crossingWrites(base: string, texts: string[]): Promise<unknown[]> {
   const room = new StandInRoom({ ...board, 'n/text': { _exists: true, content: base } })
-  const tabs = [await editorTab(newBrowser(), room), await editorTab(newBrowser(), room)]
+  const tabs = [await editorTab(newBrowser('ada'), room), await editorTab(newBrowser('bob'), room)]
   for (const [n, tab] of tabs.entries()) await tab.type(texts[n])
   for (let round = 0; round < 100; round++) {
     for (const tab of tabs) {
@@ -356,7 +356,7 @@ for (const isOpen of [false, true]) {
     await tab.type('one mine')
     await tab.client.close()
     const { left } = await logOut(tab, says('one theirs'))
-    await tab.answer()
+    await tab.settle()
     for (const result of [await left, await logOutAgain()])
       assert.deepEqual(result.map(({ room, problem, lostWords }) => [room, problem?.split(':')[0], lostWords?.map(({ rule, words }) => [rule, words])]), [['board', 'refused', [['conflict', 'one mine']]]])
     const { events } = other ?? (await openTab({ build, browser }, { editor: null, user: 'ada' }))

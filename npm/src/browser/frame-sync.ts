@@ -6,7 +6,7 @@ import { mutationOf, origins } from './internals.js'
 import type { StoreInternals, Mutation } from './internals.js'
 import type { Persistence } from './persistence.js'
 import type { Pacer } from './pacer.js'
-import { expandDeltas, isEmpty, isSingleton, joinEntries, mapValues } from './patch.js'
+import { isEmpty, isSingleton, joinEntries, mapValues } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Pending } from './pending.js'
 import { applyTo } from './presence.js'
@@ -210,9 +210,7 @@ export class FrameSync {
     const recorded: Mutation[] = []
     let isUndo = false
     for (const mutation of this.world.pull()) {
-      const patch = mapValues(mutation.patch, (entry, key) =>
-        expandDeltas({ ...this.world.state[key], ...this.screen.listsOf(key) }, entry),
-      )
+      const patch = mapValues(mutation.patch, (entry, key) => this.screen.withWholeLists(key, entry))
       if (mutation.origin !== origins.world) {
         this.#captureUndo(patch, edit)
         isUndo = true

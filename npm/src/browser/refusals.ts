@@ -53,7 +53,9 @@ export function explainRefusals(
     const { key } = reason
     const entry = edit.patch[key] ?? {}
     const isCovered = (field: string) => !reason.field || field === reason.field
-    const values: Fields = entry._exists === false ? entry : pick(omit(entry, '_exists', '_version'), isCovered)
+    const isTaken = (field: string, value: unknown) => applied.some((patch) => equal(patch[key]?.[field], value))
+    const isRefused = (field: string, value: unknown) => isCovered(field) && !isTaken(field, value)
+    const values: Fields = entry._exists === false ? entry : pick(omit(entry, '_exists', '_version'), isRefused)
     if (reason.rule === 'html') return { ...reason, values } // only markup was removed
 
     const words: string[] = []

@@ -2,7 +2,7 @@
 // follows the fields that have a rule, so that neither overwrites other people's changes.
 import type { StoreInternals } from './internals.js'
 import { kindOf } from './kinds.js'
-import { changedFields, equal, isEmpty, isSingleton, mapValues, omit, pick } from './patch.js'
+import { changedFields, equal, expandDeltas, isEmpty, isSingleton, mapValues, omit, pick } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Pending } from './pending.js'
 import { fieldChangesOf, rebase, rebaseEntry, rulesOf } from './rebase.js'
@@ -41,6 +41,9 @@ export class Screen {
       const conflicts = rebaseEntry({ patch, bases: { [key]: known }, merge: this.pending.merge }, key, shown, true)
       for (const conflict of conflicts) patch[key] = { [conflictMark + conflict.field]: conflict, ...patch[key] }
     }
+    // The store drops the open step if it ends with the values that its undo would restore.
+    const open = this.world.stepEntry(key) ?? {}
+    for (const field in shown) if (field in open) open[field] = shown[field]
   }
 
   /** Lets an undo bring a component back as the room had it last. Call it before the deletion reaches the confirmed state. */
@@ -66,9 +69,13 @@ export class Screen {
     for (const patch of this.world.steps()) if (patch[key] && !('_exists' in patch[key])) patch[key] = omit(patch[key], ...relative)
   }
 
-  /** Returns the lists to which the world's deltas apply. The world's own may be rounded, which is no change by the user. */
-  listsOf(key: string): Fields {
-    return pick(this.#known.get(key) ?? {}, (_, value) => Array.isArray(value))
+  /** Returns a change of the world with whole lists. The world's own may be rounded, which is no change by the user. */
+  withWholeLists(key: string, entry: Fields): Fields {
+    const lists = pick(this.#known.get(key) ?? {}, (_, value) => Array.isArray(value)) as Record<string, number[]>
+    return mapValues(expandDeltas({ ...this.world.state[key], ...lists }, entry), (value, field) => {
+      const known = lists[field]
+      return known && Array.isArray(value) ? value.map((cell: unknown, i) => (cell === Math.fround(known[i]!) ? known[i] : cell)) : value
+    })
   }
 
   /** Takes the conflicts out of the patch of an undo or a redo. */

@@ -20,10 +20,10 @@ export async function pass(milliseconds: number): Promise<void> {
 }
 
 /** Returns the parts of a browser that its tabs share. */
-export function newBrowser(): Pick<Platform, 'disk' | 'lock' | 'id' | 'inflate'> & Partial<Pick<Platform, 'request'>> {
+export function newBrowser(name = 'tab'): Pick<Platform, 'disk' | 'lock' | 'id' | 'inflate'> & Partial<Pick<Platform, 'request'>> {
   const [disk, locks] = [memoryDisk(), new Set<string>()]
   let tabs = 0
-  return { id: () => `tab${tabs++}`, disk: () => Promise.resolve(disk), lock: (name) => Promise.resolve(locks.has(name) ? undefined : locks.add(name) && (() => void locks.delete(name))) }
+  return { id: () => `${name}${tabs++}`, disk: () => Promise.resolve(disk), lock: (name) => Promise.resolve(locks.has(name) ? undefined : locks.add(name) && (() => void locks.delete(name))) }
 }
 
 export async function openTab({ browser = newBrowser(), build = components, initialState = undefined as Patch | undefined, early = undefined as Patch | undefined } = {}, options: Partial<Options> = {}) {

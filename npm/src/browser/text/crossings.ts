@@ -3,6 +3,7 @@
 import { plainTextOf } from './atoms.js'
 import type { Atom } from './atoms.js'
 import { trimHunk } from './diff.js'
+import { linesOf, sentencesOf } from './passages.js'
 
 /** A passage or a whole text, before and after the user's change. */
 export interface Versions {
@@ -12,6 +13,9 @@ export interface Versions {
 
 const lettersOf = (atoms: Atom[]) => plainTextOf(atoms).replace(/[^\p{L}\p{N}]/gu, '')
 
+const beginsSentence = (letter: string, text: Atom[]) =>
+  linesOf(text).some((line) => sentencesOf(line.body).some(({ body }) => lettersOf(body).startsWith(letter)))
+
 /** Reports whether the user's change has moved letters out of a passage, or into it. Only letters that the text has once can tell. */
 export function crossesBorder(passage: Versions, text: Versions): boolean {
   const [old, next] = [lettersOf(passage.base), lettersOf(passage.mine)]
@@ -20,8 +24,8 @@ export function crossesBorder(passage: Versions, text: Versions): boolean {
   const hasMoved = (part: string) => countsOf(part).every((count) => count === 1) && old.includes(part) !== next.includes(part)
   const isUnique = (part: string) => countsOf(part).every((count) => count <= 1)
   // The user may have gone on editing the letters that have moved. But a deleted passage that begins like a new one is another item of a list.
-  const hasPartlyMoved = (letters: string[]) =>
-    letters.every(isUnique) && letters.some(hasMoved)
+  const isOtherItem = (first: string) => passage.mine.length === 0 && hasMoved(first) && beginsSentence(first, text.mine)
+  const hasPartlyMoved = (letters: string[]) => letters.every(isUnique) && letters.some(hasMoved) && !isOtherItem(letters[0]!)
   const { from, to, start, end } = trimHunk(old, next)
   return [old.slice(from, to), next.slice(start, end)].some((part) => part !== '' && (hasMoved(part) || hasPartlyMoved([...part])))
 }
