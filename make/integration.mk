@@ -5,8 +5,9 @@ test-client: build $(NODE_TESTS)/node_modules/.package-lock.json ## test the bin
 	$(INTEGRATION_TEST) -parallel $(AT_ONCE) -skip $(WITH_REDIS)'|'$(WITH_TOOLS)'|'$(ORDINARY)'|'$(ATTACKS) $$(go list ./... | grep -vE '/(balancers|helmupgrade|monitoring)$$')
 
 .PHONY: test-cluster
-test-cluster: build $(NODE_TESTS)/node_modules/.package-lock.json ## test clusters of real processes (needs redis-server)
+test-cluster: build $(NODE_TESTS)/node_modules/.package-lock.json $(JUDGE)/node_modules/.package-lock.json ## test clusters of real processes (needs redis-server)
 	$(INTEGRATION_TEST) -parallel $(AT_ONCE) -run $(WITH_REDIS) .
+	cd $(JUDGE) && WEFT_BIN='$(abspath $(BIN))' npm run --silent test:failover
 
 .PHONY: test-npm
 test-npm: $(EDITOR_TEST)/node_modules/.package-lock.json ## install the npm package in an empty folder, follow docs/start.md, and test the package there
@@ -80,6 +81,10 @@ test-attacks: build ## run the resource attacks briefly, and report their times 
 .PHONY: judge
 judge: $(if $(JUDGE_MODE)$(JUDGE_STORY),build) $(JUDGE)/node_modules/.package-lock.json ## play 1800 stories from fresh seeds; integration/judge/README.md has the options
 	cd $(JUDGE) && WEFT_BIN=$${WEFT_BIN:-$(abspath $(BIN))} npm run --silent fresh
+
+.PHONY: typists
+typists: $(if $(TYPISTS_MODE),build) $(JUDGE)/node_modules/.package-lock.json ## check that no typed word is lost or doubled, in 500 fresh stories
+	cd $(JUDGE) && WEFT_BIN='$(abspath $(BIN))' TYPISTS_SEED=$${TYPISTS_SEED:-fresh} npm run --silent typists -- $(or $(TYPISTS_MODE),single) 500
 
 .PHONY: attacks
 attacks: build ## run the resource attacks at full size with exact time bounds (needs redis-server, a quiet machine); see bin/attack-report.md

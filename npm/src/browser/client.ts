@@ -40,7 +40,7 @@ export class Client {
   readonly frameSync: FrameSync
   readonly persistence: Persistence
   readonly files: Files
-  readonly pacer = new Pacer(() => this.update())
+  readonly pacer = new Pacer(() => this.onDue())
   readonly stall = new StallDetector(() => this.update())
   rejectedResyncSize = Infinity
   hasJoined = false
@@ -312,6 +312,10 @@ export class Client {
     const error = new Error(`weft: ${problem}`)
     console.error(error)
     this.emit('error', { key: '', error })
+  }
+
+  onDue(): void {
+    this.update()
   }
 
   send(): void {

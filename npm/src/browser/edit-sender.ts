@@ -39,6 +39,8 @@ export interface EditSenderOwner {
   /** Whether the pending edits outlast the tab. */
   readonly storesEdits: boolean
   onRefused(refusals: Refusal[]): void
+  /** Called when the turn of a waiting edit has come. */
+  onDue(): void
 }
 
 /** What the sender needs of its session. */
@@ -50,7 +52,6 @@ export interface Link {
   /** Called when an edit must wait for a server with conditional edits. */
   awaitConditions(): void
   fetchDocument(): void
-  flush(): void
 }
 
 /** An edit that has been sent on this socket. */
@@ -213,7 +214,7 @@ export class EditSender {
 
   #awaitsTurn(edit: Edit): boolean {
     const wait = isInDoubt(edit) ? 0 : this.turns.delayFor(edit)
-    if (wait > 0) this.#nextTurn.set(Math.ceil(wait), () => this.link.flush())
+    if (wait > 0) this.#nextTurn.set(Math.ceil(wait), () => this.owner.onDue())
     return wait > 0
   }
 

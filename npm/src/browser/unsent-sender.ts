@@ -151,6 +151,10 @@ export class UnsentWorkSender implements SessionOwner {
     this.#advance()
   }
 
+  onDue(): void {
+    this.#advance()
+  }
+
   onReplaced(): void {
     this.#storage.copy.invalidate()
   }

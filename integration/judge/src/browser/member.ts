@@ -40,9 +40,10 @@ export async function member(room: StandInRoom, build: typeof components, option
       return applied
     },
 
-    /** Refuses the edits that were sent. */
+    /** Refuses the first edit that was sent. Those that build on it are stale. */
     async refuse(refused: object[]) {
-      for (const edit of takeEdits()) tab.hear({ type: 'ack', messageId: edit.messageId, timestamp: room.timestamp, applied: [], refused })
+      for (const [i, edit] of takeEdits().entries())
+        tab.hear(i > 0 ? room.receive(edit) : { type: 'ack', messageId: edit.messageId, timestamp: room.timestamp, applied: [], refused })
       await pass(0)
     },
 

@@ -19,4 +19,10 @@ export class Receipts {
     const { tab, number } = named(client, frame)
     return this.#applied.some((edit) => edit.tab === tab && edit.number >= number && !edit.moment.lost)
   }
+
+  /** Reports whether the edit that must precede a frame is missing, or whether the room has an earlier form of the frame's edit. */
+  contradict(client: Client, { messageId, after, first }: Frame): boolean {
+    const has = (messageId: string) => this.cover(client, { type: 'patch', messageId })
+    return (after !== undefined && !has(after)) || (first !== undefined && has(`${messageId!.split('.')[0]}.${first}`))
+  }
 }

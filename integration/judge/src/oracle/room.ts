@@ -16,6 +16,7 @@ import { Marks, judgeAuthors } from './authors'
 import type { Return, RoomFinding } from './findings'
 import { Model, componentOf, emptyCopy, lastEdit } from './model'
 import type { Copy } from './model'
+import { staleKeys } from './conditions'
 import { Receipts } from './receipts'
 import { withinRole, yieldingTo } from './resync'
 import { Permissions } from './roles'
@@ -81,7 +82,8 @@ export class RoomOracle {
     if (returned && isAnswer(frame)) return this.#takeAnswer(returned, patch, after)
 
     const before = this.now
-    const taken = this.#edit(client, module && this.#receipts.cover(client, frame) ? {} : this.permitted(client, patch), after)
+    const isStale = this.#receipts.contradict(client, frame) || staleKeys(before.snapshot.state, frame.expect).length > 0
+    const taken = this.#edit(client, module && (isStale || this.#receipts.cover(client, frame)) ? {} : this.permitted(client, patch), after)
     this.#judge(after, { kind: 'edit', author: client.name, offline: frame.type === 'reconnect' ? patch : undefined }, client.route.node)
     if (module && after.timestamp !== before.snapshot.timestamp) this.#receipts.add(client, frame, this.now)
     if (!returned || module) return

@@ -157,6 +157,7 @@ export class TypistsStory {
       if (left.length > 0) tabs.push(await Tab.open(browser))
     }
     await until(isSaved)
+    if (this.#deadNode !== undefined) await this.site.start()
     await this.site.drain()
     await until(isSaved)
   }
