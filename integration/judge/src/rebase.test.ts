@@ -446,7 +446,10 @@ for (const isOnline of [true, false]) {
     tab.canvas.add({ 'new/block': { position: [1, 1] }, 'new/text': { content: 'Mine' } })
     tab.frame()
     await tab.answer()
-    if (isOnline) for (const content of ['Mine ', 'Mine t', 'Mine theirs']) (tab.others({ 'new/text': { content } }), tab.frame())
+    for (const content of isOnline ? ['Mine ', 'Mine t', 'Mine theirs'] : []) {
+      tab.others({ 'new/text': { content } })
+      tab.frame()
+    }
     else tab.client.connection.stop()
     await tab.undo()
     if (!isOnline) await tab.comeBack({ 'new/text': { content: 'Mine theirs' } })
