@@ -17,6 +17,7 @@ import { Pending, firstNumberOf } from './pending.js'
 import type { Platform, TabEvent } from './platform.js'
 import { Presence } from './presence.js'
 import { schemaOf } from './schema.js'
+import type { Screen } from './screen.js'
 import { Session } from './session.js'
 import type { SessionInfo, Message } from './session.js'
 import { StallDetector } from './stall.js'
@@ -306,6 +307,10 @@ export class Client {
       this.frameSync.screen.onRefused(refusal)
       this.emit('refused', refusal)
     }
+  }
+
+  onKept(...kept: Parameters<Screen['onKept']>): void {
+    this.frameSync.screen.onKept(...kept)
   }
 
   onNoConditions(problem: string): void {

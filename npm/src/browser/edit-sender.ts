@@ -41,6 +41,8 @@ export interface EditSenderOwner {
   onRefused(refusals: Refusal[]): void
   /** Called when the turn of a waiting edit has come. */
   onDue(): void
+  /** Called when an undo could not delete a component. See `Screen.onKept`. */
+  onKept?(key: string, base: Fields, found: Fields, left?: Fields): void
 }
 
 /** What the sender needs of its session. */
@@ -129,11 +131,15 @@ export class EditSender {
     if (this.#flights.size > 0 && [...this.#flights.values()].every(({ stale }) => stale)) this.#takeBackStale()
     for (const edit of pending.edits) {
       const before = { ...edit.patch }
+      const { bases } = edit
       const current = (key: string) => pending.tryView(key, edit)
       let refusals: Refusal[] = []
       if (isInDoubt(edit)) rebaseDeltas(edit, current)
       else refusals = rebase(edit, current)
-      for (const { key, values } of refusals) if (edit.fromEditor && values._exists === false) keepPlace(pending, edit, key)
+      for (const { key } of refusals.filter(({ values }) => values._exists === false)) {
+        if (edit.fromEditor) keepPlace(pending, edit, key)
+        if (edit.undone?.includes(key)) this.owner.onKept?.(key, bases?.[key] ?? {}, current(key)!, edit.patch[key])
+      }
       const changed = Object.keys(before).filter((key) => edit.patch[key] !== before[key])
       if (changed.length > 0 && !isInDoubt(edit)) edit.merged = true
       changed.forEach(pending.onChange)

@@ -2,7 +2,7 @@
 // follows the fields that have a rule, so that neither overwrites other people's changes.
 import type { StoreInternals } from './internals.js'
 import { kindOf } from './kinds.js'
-import { changedFields, equal, expandDeltas, isEmpty, isSingleton, mapValues, omit, pick } from './patch.js'
+import { changedFields, entityOf, equal, expandDeltas, isEmpty, isSingleton, mapValues, omit, pick } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Pending } from './pending.js'
 import { fieldChangesOf, rebase, rebaseEntry, rulesOf } from './rebase.js'
@@ -62,6 +62,27 @@ export class Screen {
     }
   }
 
+  /**
+   * Lets a redo bring the user's words back after an undo could not delete their component. `base` is what the undo wanted to delete,
+   * `found` is what the room had instead, and `left` is the entry that takes the user's words out of that.
+   */
+  onKept(key: string, base: Fields, found: Fields, left: Fields = {}): void {
+    const rules = rulesOf(this.pending, key)
+    for (const patch of this.world.steps()) {
+      const entry = patch[key]
+      if (!entry || entry._exists === false) continue
+      if (entry._exists) {
+        for (const other of Object.keys(patch)) if (entityOf(other) === entityOf(key) && patch[other]!._exists) delete patch[other]
+        patch[key] = pick(entry, (name) => name in left)
+      }
+      rebaseEntry({ patch, bases: { [key]: base }, merge: this.pending.merge }, key, found)
+    }
+    this.#known.set(
+      key,
+      mapValues(rules, (_, field) => left[field] ?? found[field]),
+    )
+  }
+
   /** A refused difference must not be undone as well. */
   onRefused({ key, values }: Refusal): void {
     const relative = Object.keys(pick(rulesOf(this.pending, key), (field, rule) => field in values && kindOf(rule).isRelative))
@@ -100,7 +121,10 @@ export class Screen {
       if (!isUndo && fields.some(({ rule }) => kindOf(rule).isTyped)) pending.lastTyped = { key, at: performance.now() }
       if (!isUndo || !entry._exists) this.#follow(key, entry)
     }
-    return rebase(change, (key) => pending.tryView(key))
+    const refusals = rebase(change, (key) => pending.tryView(key))
+    for (const { key, values } of refusals)
+      if (isUndo && values._exists === false) this.onKept(key, bases[key] ?? {}, pending.tryView(key)!, patch[key])
+    return refusals
   }
 
   #follow(key: string, entry: Fields): void {
