@@ -10,5 +10,5 @@ export default defineConfig(js.configs.recommended, ts.configs.recommendedTypeCh
 }, {
   // The scene and the views import the connection, so an import in the other direction would close a cycle.
   files: ['playground/src/{session,wire,past}.ts'],
-  rules: { 'no-restricted-imports': ['error', { patterns: ['./*', '!./components', '!./past', '!./place', '!./token', '!./wire'] }] },
+  rules: { 'no-restricted-imports': ['error', { patterns: ['./*', '!./components', '!./past', '!./place', '!./refusals', '!./token', '!./wire'] }] },
 })

@@ -1,4 +1,4 @@
-// A text that several people edit at once. The room keeps only the last whole text sent, so
+// A text that several people edit at once. Of two whole texts that cross, the room keeps one, so
 // a concurrent insertion would be lost and a concurrent deletion undone. Each text therefore
 // records which changes its writer had seen. A draft remembers local insertions and
 // deletions, and reapplies those that an incoming text lacks.

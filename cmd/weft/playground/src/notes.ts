@@ -1,5 +1,5 @@
 // Notes: making them and writing on them, alone or with others.
-import { addComponent, createEntity, type EntityId } from '@woven-ecs/core'
+import { addComponent, type Context, createEntity, type EntityId } from '@woven-ecs/core'
 import { Synced } from '@woven-ecs/canvas-store'
 import type { Camera, Point } from './camera'
 import { has, longestText, Note } from './components'
@@ -24,6 +24,8 @@ export class Notes {
   private draft = new Draft('', '')
   /** The note's `text` and `seen` when it was last compared with the draft. */
   private known = { text: '', seen: '' }
+  /** The key of the open note, unless it was opened with unsaved letters, which the draft could not restore. */
+  private restorable?: string
   /** An IME composition is in progress; changing the input would end it. */
   private composing = false
   /** Time of the last key press meant for a note that someone else removed. */
@@ -36,6 +38,7 @@ export class Notes {
     private readonly painter: Painter,
     private readonly selection: Selection,
   ) {
+    session.repeats = ({ key, rule, values }) => rule === 'conflict' && key === this.restorable && 'text' in values
     this.input.addEventListener('input', () => this.write())
     this.input.addEventListener('compositionstart', () => (this.composing = true))
     this.input.addEventListener('compositionend', () => {
@@ -87,16 +90,22 @@ export class Notes {
     this.known = note
     this.draft = new Draft(note.text, note.seen)
     this.input.hidden = false
+    if (!note.text || !this.session.link.unsaved) this.session.signal((ctx) => this.markRestorable(ctx, id))
     this.input.style.pointerEvents = mouse ? 'auto' : 'none'
     this.place(note)
     this.input.focus({ preventScroll: true })
     this.input.setSelectionRange(note.text.length, note.text.length)
   }
 
+  private markRestorable(ctx: Context, id: EntityId): void {
+    if (this.painter.editing === id && has(ctx, id, Note)) this.restorable = `${Synced.read(ctx, id).id}/${Note.name}`
+  }
+
   /** Ends editing; the whole edit is one undo step. */
   stopEditing(): void {
     if (this.painter.editing === null) return
     this.painter.editing = null
+    this.restorable = undefined
     this.painter.refresh()
     this.input.hidden = true
     this.session.end()

@@ -1,10 +1,11 @@
 // The document: an ECS world, and the canvas-store that keeps it in step with
 // this browser's disk and with everyone else in the room.
-import { connect, type Room, type State } from '@weftsync/weft/browser'
+import { connect, type Refusal, type Room, type State } from '@weftsync/weft/browser'
 import { CanvasStore, Synced } from '@woven-ecs/canvas-store'
 import { type Context, defineSystem, World } from '@woven-ecs/core'
 import { components } from './components'
 import type { Place } from './place'
+import { explain } from './refusals'
 import { faultOf, noToken, tokenFor } from './token'
 
 /** A change to the world, made inside a frame. */
@@ -23,6 +24,8 @@ export class Session {
   replaying = false
   /** Called when an edit could not be made. */
   onTrouble: (message: string) => void = () => {}
+  /** Reports whether the page repeats a refused edit by itself, so that the person need not be told. */
+  repeats: (refusal: Refusal) => boolean = () => false
   /** True while the server lets this page only read although its token does not say so, as after a moderator's grant. */
   restricted = false
   /** Called when `restricted` has changed. */
@@ -54,7 +57,10 @@ export class Session {
       user: named ? 'playground' : undefined,
       anySubject: named, // the work in this browser is its own, whatever the subject
     })
-    session.room.on('refused', ({ rule }) => session.onTrouble(`The server has refused that edit (rule “${rule}”).`))
+    session.room.on('refused', (refusal) => {
+      const message = explain(refusal)
+      if (message && !session.repeats(refusal)) session.onTrouble(message)
+    })
     return session
   }
 

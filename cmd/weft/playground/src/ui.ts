@@ -65,13 +65,13 @@ export class UI {
     this.showLink()
   }
 
-  /** Shows a message for a few seconds. */
+  /** Shows a message for long enough to read it. */
   toast(message: string): void {
     const toast = element('#toast')
     toast.textContent = message
     toast.classList.add('shown')
     clearTimeout(this.toastTimer)
-    this.toastTimer = window.setTimeout(() => toast.classList.remove('shown'), 3200)
+    this.toastTimer = window.setTimeout(() => toast.classList.remove('shown'), Math.max(3200, 60 * message.length))
   }
 
   private buildSwatches(): void {

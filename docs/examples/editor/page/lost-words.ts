@@ -17,7 +17,7 @@ interface Entry {
 }
 
 const reasons: Record<string, string> = {
-  conflict: 'Someone else changed the same sentence. Yours was:',
+  conflict: 'Someone else changed the same sentence, so theirs stays. Your version was:',
   deleted: 'Someone deleted the shape that you wrote on. It said:',
   role: 'Your role may not change that text. Yours was:',
   readonly: 'You can only view this board. Your text was:',
@@ -51,14 +51,10 @@ export function loadLostWords(user: User) {
   addEventListener('storage', ({ key }) => key === storageKey && load())
 }
 
-/** A refused text snaps back after each key, so the next wording has that key in place of the last. */
-const differsByOneKey = (a: string, b: string) => a.length === b.length && a.split('').filter((letter, i) => letter !== b[i]).length === 1
-
 export function keepLostWords({ room, title }: Board, { key, rule, words }: Refusal) {
   if (!words) return
   const old = entries.value.find((entry) => entry.room === room && entry.key === key)
-  const isReplaced = (earlier: string) => words.includes(earlier) || (rule === 'role' && differsByOneKey(earlier, words))
-  const versions = [...(old?.versions ?? []).filter((earlier) => !isReplaced(earlier)), words]
+  const versions = [...(old?.versions ?? []).filter((earlier) => !words.includes(earlier)), words]
   save([...entries.value.filter((entry) => entry !== old), { room, title, key, rule, versions }])
 }
 

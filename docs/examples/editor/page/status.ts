@@ -21,12 +21,17 @@ const rules: Record<string, string> = {
   role: 'Your role may not change that.',
   lock: 'That is locked.',
   readonly: 'You can only view this board.',
-  conflict: 'Someone else has changed the text that you deleted, so it stays.',
   length: 'That text is too long, so the rest was left out.',
   tree: 'A frame cannot be inside itself.',
   maxEntities: 'This board is full.',
   limit: 'This board is full.',
 }
+
+/** Explains a conflict that has cost the user no words. An undo can cause either kind. */
+const conflictNotice = ({ values }: Refusal) =>
+  values._exists === false
+    ? 'Someone else has written in a shape that you removed, so it stays.'
+    : 'Someone else has changed the same sentence, so theirs stays.'
 
 const state = shallowRef<State>()
 
@@ -63,6 +68,7 @@ export function showStatus(room: Room, board: Board) {
     const { rule, file, problem, words } = refusal
     if (words) keepLostWords(board, refusal)
     else if (file) notify(new Error(`The image was not saved: ${problem}`))
+    else if (rule === 'conflict') notify(conflictNotice(refusal))
     else if (userHasActed) notify(rules[rule] ?? `That change is not allowed here (rule “${rule}”).`)
   })
   room.on('error', ({ file, error }) => {
