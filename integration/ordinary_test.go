@@ -30,6 +30,16 @@ func TestOrdinaryUse(t *testing.T) {
 		archiveCommand(t, "init", archive)
 		runOrdinary(t, "safety", startOrdinary(t, archive, "--rules-file", fileWith(t, "extends: woven-canvas\nmode: report")))
 	})
+	t.Run("words", func(t *testing.T) {
+		const roles = `extends: woven-canvas
+defaultRole: teacher
+roles:
+  teacher: {create: true, change: all, delete: all}
+  student: {create: true, change: own, delete: own}`
+		archive := t.TempDir()
+		archiveCommand(t, "init", archive)
+		runOrdinary(t, "words", startOrdinary(t, archive, "--rules-file", fileWith(t, roles)))
+	})
 	t.Run("tabs", func(t *testing.T) {
 		local.Need(t, "Xvfb")
 		runOrdinary(t, "tabs", setup)

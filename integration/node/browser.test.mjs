@@ -167,6 +167,21 @@ test('a letter deleted while somebody else types stays deleted', { timeout: 120_
   // None reappears later either.
   await ann.keyboard.type('A ')
   await both("Ann's word", `A Text${typed}`)
+  for (const page of [ann, bob]) assert.equal(await page.getByTestId('toast').textContent(), '')
+
+  // Ann is told about what she does offline to words that she has not seen.
+  await ann.keyboard.press('Escape')
+  async function offline(edit, bobsWords, notice) {
+    await ann.getByTestId('badge').click()
+    await edit()
+    await bob.keyboard.type(bobsWords)
+    await bob.waitForFunction(() => window.weft.synced())
+    await ann.getByTestId('badge').click()
+    await ann.getByTestId('toast').getByText(notice).waitFor()
+    await until("Bob's words", async () => (await notes(ann))[0]?.text.endsWith(bobsWords))
+  }
+  await offline(() => ann.mouse.dblclick(500, 400).then(() => ann.keyboard.type(' mine')), ' his', /their text stays.* mine/)
+  await offline(() => ann.mouse.click(500, 400).then(() => ann.keyboard.press('Delete')), ' too', 'note that you removed, so it stays')
   for (const page of [ann, bob]) assert.deepEqual(page.errors, [])
 })
 

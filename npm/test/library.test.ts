@@ -244,7 +244,7 @@ await test('a server that cannot start says why', async () => {
   await assert.rejects(startServer({ args: ['--log-level', 'warn'] }), /the log says when Weft is ready/)
 })
 
-test('a key may come with the line end and the byte order mark of its file', async (t) => {
+await test('a key may come with the line end and the byte order mark of its file', async (t) => {
   const { apiUrl: url, apiKey } = await start(t)
   assert.deepEqual((await createClient({ url, key: `\ufeff${apiKey}\r\n` }).listRooms()).items, [])
 })

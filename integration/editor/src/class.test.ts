@@ -53,12 +53,8 @@ await test('unsaved work on a shared computer', async (t) => {
     await sam.frames()
     await page.evaluate(() => window.board!.room.reconnect())
     await page.getByText('Your role may not change that text').waitFor()
-    for (const key of '?!') {
-      await page.keyboard.type(key)
-      await eventually(async () => assert.ok((await words(page))[0].includes(key)))
-      await sam.sendAll()
-    }
-    assert.equal((await words(page))[0].split('\n').length, 2, 'each key has a line')
+    await page.keyboard.type('Why?', { delay: 50 })
+    await eventually(async () => assert.match((await words(page))[0], /^My long answer\n.*Why\?.*$/))
     await sam.sendAll()
     // An answered edit stays stored until the next copy of the board is. Before that, a logout would send it again.
     await eventually(async () => assert.equal(await page.evaluate(countStored, 'edits' as const), 0))

@@ -80,6 +80,18 @@ await test('the browser module in the editor', async (t) => {
     await tess.page.getByRole('button', { name: 'Dismiss' }).click()
   })
 
+  await t.test('a deletion that was not carried out is explained', async () => {
+    await tess.deselect()
+    await goOffline(tess)
+    await tess.drag([200, 250])
+    await tess.press('Delete')
+    await patch({ 'note/text': { content: '<p>Tuesday at noon</p>' } })
+    await tess.page.evaluate(() => window.board!.room.reconnect())
+    await tess.page.getByText('Someone else has written in a shape that you removed').waitFor()
+    await tess.page.getByText('Tuesday at noon').waitFor()
+    await picture(tess, 'kept')
+  })
+
   await t.test('a right-to-left paragraph reads from the right', async () => {
     await tess.deselect()
     await patch({ 'note/text': { content: '<p style="text-align: left;">שלום!</p><p style="text-align: left;">Hello!</p>' } })

@@ -7,6 +7,10 @@ export class Line {
   /** In each direction. */
   bytesPerSecond = Infinity
   isCut = false
+  /** Until the line is cut, it loses all that is sent, and closes nothing. */
+  isSilent = false
+  /** The bytes that it has lost so. */
+  swallowed = 0
   connections = 0
   /** What has passed, in both directions. */
   bytes = 0
@@ -29,6 +33,7 @@ export class Line {
 
   cut() {
     this.isCut = true
+    this.isSilent = false
     for (const socket of this.sockets) socket.destroy()
   }
 
@@ -48,7 +53,8 @@ export class Line {
   private throttle(): Transform {
     const stream = new Transform({ transform: (data: Buffer, _, done) => pass(data, done) })
     const pass = (data: Buffer, done: () => void) => {
-      if (data.length === 0 || stream.destroyed) return done()
+      if (this.isSilent) this.swallowed += data.length
+      if (this.isSilent || data.length === 0 || stream.destroyed) return done()
       const speed = this.bytes < this.crawlsFrom ? this.bytesPerSecond : 10_000
       const packet = data.subarray(0, speed / 20)
       this.bytes += packet.length

@@ -75,7 +75,7 @@ export async function startBackend(t: TestContext): Promise<number> {
   const backend = createServer((request, response) => {
     const { pathname, searchParams } = new URL(request.url!, 'http://127.0.0.1')
     const { room, user } = Object.fromEntries(searchParams)
-    if (pathname === '/token') return response.end(mintToken({ secret: setup.secret, room, subject: user, canWrite: !user.startsWith('viewer'), ttlSeconds: 3600 }).token)
+    if (pathname === '/token') return response.end(mintToken({ secret: setup.secret, room, subject: user, role: user === 'student' ? user : undefined, canWrite: !user.startsWith('viewer'), ttlSeconds: 3600 }).token)
     const type = { '/page.js': 'javascript', '/page.css': 'css' }[pathname]
     const noWebFonts = "default-src 'self' 'unsafe-inline' 'unsafe-eval' data: blob: ws://127.0.0.1:* http://127.0.0.1:*"
     response.writeHead(200, { 'Content-Type': `text/${type ?? 'html'}`, 'Content-Security-Policy': noWebFonts, 'Cache-Control': 'max-age=3600' })
