@@ -11,7 +11,7 @@ import { StoredCopy } from './copy.js'
 import type { Head } from './copy.js'
 import type { Disk, Writes } from './disk.js'
 import type { Locks } from './locks.js'
-import { copyOf } from './patch.js'
+import { copyOf, isEmpty } from './patch.js'
 import type { Fields } from './patch.js'
 import { editIdOf } from './pending.js'
 import type { Edit, Pending } from './pending.js'
@@ -171,7 +171,9 @@ export class Storage {
    */
   #takeEditWrites(): Writes {
     const writes: Writes = []
-    for (const edit of this.#stored.keys()) if (edit.replaced) this.#markObsolete(edit)
+    // An edit that the user has undone must not wait for the copy, or another tab could still send its stored form.
+    const isUndone = (edit: Edit) => isEmpty(edit.patch) && !this.pending.edits.includes(edit)
+    for (const edit of this.#stored.keys()) if (edit.replaced || isUndone(edit)) this.#markObsolete(edit)
     for (const edit of this.pending.edits) {
       const old = this.#stored.get(edit)
       if (old && (['number', 'sentAt', 'unreceipted', 'sealed'] as const).every((name) => old[name] === edit[name])) continue

@@ -19,7 +19,7 @@ export function dropUndoneChanges(pending: Pending, edits: Edit[]): void {
   for (const [key, chain] of editsByKey(edits)) {
     const before = chain.map(({ patch }) => patch[key])
     const stored = pending.confirmed.get(key)
-    const mayHaveDeleted = !stored && chain.some(wasSent)
+    const mayHaveDeleted = !stored && chain.some((edit) => wasSent(edit) && '_exists' in edit.patch[key]!)
     if (!mayHaveDeleted) dropUndoneDeletions(key, chain)
     dropUndoneUpdates(
       key,
