@@ -327,6 +327,17 @@ await test('a deletion of words that someone else has changed gives way, and the
   assert.deepEqual([tab.shows(), tab.events.map(({ rule, words }) => [rule, words])], ['one six', [['conflict', '']]])
 })
 
+await test('the undo of a deletion of words that has lost a conflict does not double them', async () => {
+  const tab = await editorTab()
+  tab.client.connection.stop()
+  await tab.type('')
+  await tab.comeBack(says('one two and more'))
+  await tab.settle()
+  tab.frame()
+  await tab.undo()
+  assert.deepEqual([await tab.settle(), tab.shows()], [[], 'one two and more'])
+})
+
 await test('words that the room had stored before others changed them raise nothing', async () => {
   const tab = await editorTab()
   await tab.type('one three')

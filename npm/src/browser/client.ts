@@ -309,8 +309,8 @@ export class Client {
     }
   }
 
-  onKept(...kept: Parameters<Screen['onKept']>): void {
-    this.frameSync.screen.onKept(...kept)
+  onConflict(...conflict: Parameters<Screen['onConflict']>): void {
+    this.frameSync.screen.onConflict(...conflict)
   }
 
   onNoConditions(problem: string): void {

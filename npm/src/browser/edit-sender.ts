@@ -14,6 +14,7 @@ import type { Presence } from './presence.js'
 import { rebase, rebaseDeltas } from './rebase.js'
 import { explainRefusals, settleUnreceipted } from './refusals.js'
 import type { Reason } from './refusals.js'
+import type { Screen } from './screen.js'
 import { Timer } from './timers.js'
 import { Turns } from './turns.js'
 import type { Refusal } from './types.js'
@@ -41,8 +42,7 @@ export interface EditSenderOwner {
   onRefused(refusals: Refusal[]): void
   /** Called when the turn of a waiting edit has come. */
   onDue(): void
-  /** Called when an undo could not delete a component. See `Screen.onKept`. */
-  onKept?(key: string, base: Fields, found: Fields, left?: Fields): void
+  onConflict?: Screen['onConflict']
 }
 
 /** What the sender needs of its session. */
@@ -136,9 +136,10 @@ export class EditSender {
       let refusals: Refusal[] = []
       if (isInDoubt(edit)) rebaseDeltas(edit, current)
       else refusals = rebase(edit, current)
-      for (const { key } of refusals.filter(({ values }) => values._exists === false)) {
-        if (edit.fromEditor) keepPlace(pending, edit, key)
-        if (edit.undone?.includes(key)) this.owner.onKept?.(key, bases?.[key] ?? {}, current(key)!, edit.patch[key])
+      for (const refusal of refusals.filter(({ rule }) => rule === 'conflict')) {
+        const { key, values } = refusal
+        if (edit.fromEditor && values._exists === false) keepPlace(pending, edit, key)
+        this.owner.onConflict?.(refusal, edit, bases?.[key] ?? {}, current(key) ?? {})
       }
       const changed = Object.keys(before).filter((key) => edit.patch[key] !== before[key])
       if (changed.length > 0 && !isInDoubt(edit)) edit.merged = true

@@ -50,6 +50,12 @@ export function hasNewWords(old: string, next: string): boolean {
   return old !== next && hunksOf(filled(old), filled(next)).some(({ start, end }) => start < end)
 }
 
+/** Reports whether a plain text lacks any letter or line break of an earlier one. */
+export function hasRemovedLetters(old: string, next: string): boolean {
+  let at = 0
+  return [...old].some((letter) => (at = next.indexOf(letter, at) + 1) === 0)
+}
+
 /** Returns where a caret belongs once a plain text has changed: at the same word, and before what was added at the caret itself. */
 export function mapCaret(old: string, next: string, caret: number): number {
   const oldPieces = piecesIn(old)

@@ -1,7 +1,7 @@
 // The user changes what the screen shows, which lags behind the room by up to a frame, and an undo restores what it once showed. This
 // follows the fields that have a rule, so that neither overwrites other people's changes.
 import type { StoreInternals } from './internals.js'
-import { kindOf } from './kinds.js'
+import { kindOf, usableValue } from './kinds.js'
 import { changedFields, entityOf, equal, expandDeltas, isEmpty, isSingleton, mapValues, omit, pick } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Pending } from './pending.js'
@@ -62,11 +62,23 @@ export class Screen {
     }
   }
 
-  /**
-   * Lets a redo bring the user's words back after an undo could not delete their component. `base` is what the undo wanted to delete,
-   * `found` is what the room had instead, and `left` is the entry that takes the user's words out of that.
-   */
-  onKept(key: string, base: Fields, found: Fields, left: Fields = {}): void {
+  /** Fits the history to a change that has lost a conflict. `base` is what it had built on, and `found` is what the room had instead. */
+  onConflict({ key, field = '', values }: Refusal, change: Change, base: Fields, found: Fields): void {
+    if (values._exists !== false) this.#forgetRemoval(key, field, base[field], values[field])
+    else if (change.undone?.includes(key)) this.#onKept(key, base, found, change.patch[key])
+  }
+
+  /** The words that the user has removed in vain are back, so no undo may add them again. */
+  #forgetRemoval(key: string, field: string, base: unknown, mine: unknown): void {
+    const rule = rulesOf(this.pending, key)[field]
+    const hasRemoved = (old: unknown) => rule && old !== undefined && kindOf(rule).hasRemoved?.(usableValue(rule, old), mine)
+    if (!hasRemoved(base)) return
+    for (const patch of this.world.steps())
+      if (patch[key] && !patch[key]._exists && hasRemoved(patch[key][field])) patch[key] = omit(patch[key], field)
+  }
+
+  /** Lets a redo bring the user's words back after an undo could not delete their component. `left` is the entry that takes them out. */
+  #onKept(key: string, base: Fields, found: Fields, left: Fields = {}): void {
     const rules = rulesOf(this.pending, key)
     for (const patch of this.world.steps()) {
       const entry = patch[key]
@@ -122,8 +134,8 @@ export class Screen {
       if (!isUndo || !entry._exists) this.#follow(key, entry)
     }
     const refusals = rebase(change, (key) => pending.tryView(key))
-    for (const { key, values } of refusals)
-      if (isUndo && values._exists === false) this.onKept(key, bases[key] ?? {}, pending.tryView(key)!, patch[key])
+    for (const refusal of refusals.filter(({ rule }) => rule === 'conflict'))
+      this.onConflict(refusal, change, bases[refusal.key] ?? {}, pending.tryView(refusal.key) ?? {})
     return refusals
   }
 

@@ -13,8 +13,7 @@ export interface Versions {
 
 const lettersOf = (atoms: Atom[]) => plainTextOf(atoms).replace(/[^\p{L}\p{N}]/gu, '')
 
-const beginsSentence = (letter: string, text: Atom[]) =>
-  linesOf(text).some((line) => sentencesOf(line.body).some(({ body }) => lettersOf(body).startsWith(letter)))
+const sentencesIn = (text: Atom[]) => linesOf(text).flatMap((line) => sentencesOf(line.body).map(({ body }) => lettersOf(body)))
 
 /** Reports whether the user's change has moved letters out of a passage, or into it. Only letters that the text has once can tell. */
 export function crossesBorder(passage: Versions, text: Versions): boolean {
@@ -24,7 +23,9 @@ export function crossesBorder(passage: Versions, text: Versions): boolean {
   const hasMoved = (part: string) => countsOf(part).every((count) => count === 1) && old.includes(part) !== next.includes(part)
   const isUnique = (part: string) => countsOf(part).every((count) => count <= 1)
   // The user may have gone on editing the letters that have moved. But a deleted passage that begins like a new one is another item of a list.
-  const isOtherItem = (first: string) => passage.mine.length === 0 && hasMoved(first) && beginsSentence(first, text.mine)
+  const isFromElsewhere = (letter: string) => !old.includes(letter) && countsOf(letter).every((count) => count === 1)
+  const beginsItem = (first: string) => sentencesIn(text.mine).some((item) => item.startsWith(first) && ![...item].some(isFromElsewhere))
+  const isOtherItem = (first: string) => passage.mine.length === 0 && hasMoved(first) && beginsItem(first)
   const hasPartlyMoved = (letters: string[]) => letters.every(isUnique) && letters.some(hasMoved) && !isOtherItem(letters[0]!)
   const { from, to, start, end } = trimHunk(old, next)
   return [old.slice(from, to), next.slice(start, end)].some((part) => part !== '' && (hasMoved(part) || hasPartlyMoved([...part])))
