@@ -84,6 +84,7 @@ func TestMetrics(t *testing.T) {
 		"weft_sessions":                   2,
 		"weft_room_messages_total":        1,
 		"weft_room_deliveries_total":      3,
+		"weft_room_stale_edits_total":     0,
 	} {
 		if got := value(t, reg, name); got != want {
 			t.Errorf("%s is %v, want %v", name, got, want)

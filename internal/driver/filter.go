@@ -23,7 +23,7 @@ func (in *Inbound) screen(s InboundSession, parser *wire.Parser, text []byte, m 
 	_, remote := s.(RemoteSession)
 	filtered := in.config.FilterPatch != nil && len(m.Document.Patches) > 0
 	if (filtered || remote && len(text) >= longMessage) && in.isReader(s) {
-		m.Presence.Raw = patch.KeysOnly(&m.Presence)
+		m.Presence.Raw, m.Expect.Raw = patch.KeysOnly(&m.Presence), nil
 		text = patch.Rewrite(m, &wire.List{Raw: []byte("[]")})
 		m, err := in.parse(s, parser, text)
 		return text, m, err

@@ -36,7 +36,7 @@ func (x *session) checkConditions(m *wire.Message, tab int64) (_ verdict, change
 		}
 	}
 	d, compared := x.room.doc, 0
-	if m.First > 0 && float64(meta.LastNumber(d.Record().Receipts, tab)) >= m.First {
+	if m.First > 0 && meta.LastNumber(d.Record().Receipts, tab) >= m.First {
 		return conditionsFail, nil
 	}
 	for _, expected := range patch.Entries(&m.Expect) {

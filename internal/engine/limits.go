@@ -60,6 +60,9 @@ func InEdition(l Limits, version int) Limits {
 	return l
 }
 
+// LacksConditions reports whether the limits are those of an edition without conditional edits.
+func LacksConditions(l *Limits) bool { return l.old.LacksConditions() }
+
 // hasRoles reports whether events are checked against roles.
 func (l *Limits) hasRoles() bool {
 	return l.rules != nil && l.rules.Roles != nil && !l.old.LacksRules()

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/meta"
@@ -51,14 +50,13 @@ func (x *session) sendSessionInfo() {
 // receiptFor returns the receipt for a message whose id is TAB.NUMBER, and whether the room has applied that edit.
 // For another id, the receipt's number is 0.
 func (x *session) receiptFor(id []byte) (receipt meta.Receipt, repeated bool) {
-	tab, digits, _ := bytes.Cut(bytes.TrimSuffix(id, []byte(`"`)), []byte("."))
-	number, _ := strconv.ParseUint(string(digits), 10, 53)
+	tab, number := wire.SplitID(id)
 	if number == 0 {
 		return meta.Receipt{}, false
 	}
 	receipts := x.room.doc.Record().Receipts
 	// The key of release 0.5 can be forged. It is still looked up, for an edit whose ack was lost in the upgrade.
-	receipt = meta.Receipt{Tab: int64(patch.Hash(wire.AppendQuoted(nil, x.subject), tab) % (1 << 53)), Number: int64(number)}
+	receipt = meta.Receipt{Tab: int64(patch.Hash(wire.AppendQuoted(nil, x.subject), tab) % (1 << 53)), Number: number}
 	repeated = meta.Covers(receipts, receipt)
 	if !x.room.limits.old.SharesReceipts() {
 		receipt.Tab = meta.TabKey(x.subject, tab)

@@ -79,7 +79,8 @@ func same(a, b *Message) bool {
 	}
 	return bytes.Equal(a.ID, b.ID) && (a.ID == nil) == (b.ID == nil) && a.Token == b.Token &&
 		number(a.LastTimestamp, b.LastTimestamp) && number(a.ProtocolVersion, b.ProtocolVersion) &&
-		list(a.Document, b.Document) && list(a.Presence, b.Presence)
+		list(a.Document, b.Document) && list(a.Presence, b.Presence) &&
+		list(a.Expect, b.Expect) && bytes.Equal(a.After, b.After) && a.First == b.First
 }
 
 func checkList(t *testing.T, l List) {

@@ -40,8 +40,8 @@ type Message struct {
 	Expect List
 	// After is the messageId of the edit that must precede such an edit, as JSON, or nil.
 	After []byte
-	// First is the lowest number under which an earlier form of such an edit may have been sent. It is NaN if absent.
-	First float64
+	// First is the lowest number under which an earlier form of such an edit may have been sent. It is 0 if absent.
+	First int64
 }
 
 // IsConditional reports whether the message is a patch with conditions.

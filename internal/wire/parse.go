@@ -13,6 +13,9 @@ import (
 // Parser reads client messages. It keeps its buffers from one message to the
 // next. It is not safe for concurrent use.
 type Parser struct {
+	// SkipsConditions makes the conditions of an edit unknown members, as they are in the log entries of old editions.
+	SkipsConditions bool
+
 	limits Limits
 	data   []byte
 	rd     bytes.Buffer
@@ -58,12 +61,12 @@ func (p *Parser) Parse(data []byte) (*Message, error) {
 	p.deltas = p.deltas[:0]
 	m := &p.msg
 	m.Kind, m.ID, m.Token = Ignored, nil, ""
-	m.LastTimestamp, m.ProtocolVersion, m.First = math.NaN(), math.NaN(), math.NaN()
+	m.LastTimestamp, m.ProtocolVersion = math.NaN(), math.NaN()
 	m.Document.reset()
 	m.Presence.reset()
 	m.Correct.reset()
 	m.Expect.reset()
-	m.CorrectAll, m.Module, m.Refused, m.After = false, false, nil, nil
+	m.CorrectAll, m.Module, m.Refused, m.After, m.First = false, false, nil, nil, 0
 	p.violation = nil
 	p.member, p.key = "", nil
 
@@ -183,7 +186,7 @@ func (p *Parser) message(m *Message) error {
 	var f memberViolations
 	err := p.each(func(name []byte) error {
 		member := members[string(name)]
-		if member == nil {
+		if member == nil || p.SkipsConditions && isCondition(name) {
 			return p.dec.SkipValue()
 		}
 		p.violation, p.member, p.index, p.key = nil, member.name, -1, nil
@@ -281,14 +284,11 @@ func (p *Parser) readType(m *Message) error {
 	return nil
 }
 
-func (p *Parser) readID(m *Message) error    { return p.messageID(&m.ID) }
-func (p *Parser) readAfter(m *Message) error { return p.messageID(&m.After) }
-
-func (p *Parser) messageID(id *[]byte) (err error) {
+func (p *Parser) readID(m *Message) (err error) {
 	if p.dec.PeekKind() != '"' {
 		return p.skipInvalid("", "must be a string")
 	}
-	*id, err = p.value()
+	m.ID, err = p.value()
 	return err
 }
 
@@ -322,11 +322,6 @@ func (p *Parser) readToken(m *Message) error {
 
 func (p *Parser) readLastTimestamp(m *Message) (err error) {
 	m.LastTimestamp, err = p.number()
-	return err
-}
-
-func (p *Parser) readFirst(m *Message) (err error) {
-	m.First, err = p.number()
 	return err
 }
 

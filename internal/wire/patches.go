@@ -12,22 +12,6 @@ func (p *Parser) readDocument(m *Message) error { return p.list(&m.Document) }
 func (p *Parser) readPresence(m *Message) error { return p.list(&m.Presence) }
 func (p *Parser) readCorrect(m *Message) error  { return p.list(&m.Correct) }
 
-func (p *Parser) readExpect(m *Message) error {
-	l, start := &m.Expect, int(p.dec.InputOffset())
-	l.reset()
-	if p.dec.PeekKind() != '{' {
-		return p.skipInvalid("", "must be an object")
-	}
-	var patch *ComponentPatches
-	l.Patches, patch = extend(p, l.Patches)
-	*patch = (*patch)[:0]
-	if err := p.patch(l, patch); err != nil {
-		return err
-	}
-	l.Raw = valueAfter(p.data, start, int(p.dec.InputOffset()))
-	return nil
-}
-
 func (l *List) reset() {
 	l.Raw, l.Patches, l.Deltas = nil, l.Patches[:0], 0
 }

@@ -14,9 +14,9 @@ const LongestParsed = 1 << 20
 const maxSkimmedMember = LongestParsed / 4
 
 // Skim shortens a message whose patches will be discarded to about [LongestParsed] bytes, and needs
-// no more memory than that. The result has no document patches. It asks for the state of the
-// components that they name or, if those are too many, for the whole document. Skim returns nil if
-// the text is not a JSON object.
+// no more memory than that. The result has no document patches and no conditions. It asks for the state
+// of the components that the patches name or, if those are too many, for the whole document. Skim returns
+// nil if the text is not a JSON object.
 func (p *Parser) Skim(data []byte) []byte {
 	p.data = data
 	p.rd = *bytes.NewBuffer(data)
@@ -35,7 +35,7 @@ func (p *Parser) Skim(data []byte) []byte {
 			})
 		}
 		value, err := p.value()
-		if members[string(name)] != nil && !bytes.HasPrefix(name, []byte(`"weft:`)) { // only a node may add those
+		if members[string(name)] != nil && !isCondition(name) && !bytes.HasPrefix(name, []byte(`"weft:`)) { // only a node may add those
 			kept[string(name)] = value // the last one counts
 		}
 		return err

@@ -16,6 +16,7 @@ func TestSkim(t *testing.T) {
 		`{"messageId":"` + long + `"}`:                                                           `{"messageId":null}`,
 		`{` + strings.Repeat(`"type":"patch",`, LongestParsed/4) + `"x":1}`:                      `{"type":"patch"}`,
 		`{"documentPatches":[{}]}`:                                                               `{"weft:tell":[{}]}`,
+		`{"documentPatches":[{}],"expect":{"` + long + `":{}},"after":"t.1","first":1}`:          `{"weft:tell":[{}]}`,
 		`{"documentPatches":{}}`:                                                                 `{}`,
 		`{"documentPatches":[{"a":{}}`:                                                           ``,
 		`[]`:                                                                                     ``,

@@ -57,7 +57,7 @@ func EncodeBatch(x *Batch, version int) []byte {
 	}
 	b = binary.AppendUvarint(b, uint64(x.limits.TombstoneTTL))
 	items := x.Items
-	if version < format.Conditions {
+	if version < format.Conditions && slices.ContainsFunc(items, func(it Item) bool { return it.Conditional }) {
 		items = endSessionsWithConditions(items)
 	}
 	b = binary.AppendUvarint(b, uint64(len(items)))

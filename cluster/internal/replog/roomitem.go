@@ -99,6 +99,7 @@ func (r *RoomReplica) receive(rep *Replica, id ID, edge string, it *Item, e *eng
 		return r.expel(rep, id, it.Session, wire.CloseRestart, "")
 	}
 	defer rep.parser.Done()
+	rep.parser.SkipsConditions = engine.LacksConditions(e.Limits)
 	m, err := rep.parser.Parse(text)
 	if violation, ok := errors.AsType[*wire.Violation](err); ok {
 		return r.expel(rep, id, it.Session, violation.Close(), engine.CauseRefused)

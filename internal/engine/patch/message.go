@@ -67,7 +67,7 @@ func encodeMessage(m *wire.Message, doc, presence, correct []byte) []byte {
 		b = append(append(b, `,"after":`...), m.After...)
 	}
 	if m.First > 0 {
-		b = appendNumber(b, "first", min(m.First, math.MaxFloat64))
+		b = strconv.AppendInt(append(b, `,"first":`...), m.First, 10)
 	}
 	if m.Refused != nil {
 		b = append(append(b, `,"weft:refused":`...), m.Refused...)
