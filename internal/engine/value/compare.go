@@ -3,9 +3,9 @@ package value
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/hex"
+	"encoding/json"
 	"encoding/json/jsontext"
-	"encoding/json/v2"
+	"fmt"
 	"slices"
 
 	"github.com/weftsync/weft/internal/jsonequal"
@@ -51,7 +51,7 @@ func (v Value) Matches(expected []byte) bool {
 	}
 	text, _ := jsontext.AppendUnquote(nil, v.raw) // a lone surrogate becomes U+FFFD, as in a browser's TextEncoder
 	sum := sha256.Sum256(text)
-	return digest.Hex == hex.EncodeToString(sum[:digestBytes])
+	return digest.Hex == fmt.Sprintf("%x", sum[:digestBytes])
 }
 
 // SameVersion compares two values of _version. A client treats a missing version as null.
