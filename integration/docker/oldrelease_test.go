@@ -31,6 +31,7 @@ func faultOldRelease(t *testing.T, _ *report) {
 	c.awaitReady(t, n)
 	conn = dial(t, "ws://"+n.Addr+"/", "r", "c")
 	finds(t, conn, "only in the log")
+	poll.Until(t, "the new node to write its own format", func() bool { return c.metric(t, "weft_cluster_format_version") == currentFormat })
 
 	c.startTooLate(t, oldNodes[0], n)
 	exchangeOn(t, conn, "later")

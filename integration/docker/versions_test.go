@@ -43,8 +43,8 @@ type build struct {
 	version int
 }
 
-// upgradeAndRollBack replaces the nodes one by one while clients edit. If archiveURL is not empty, roles must hold
-// throughout, the idle rooms are cold whenever the build changes, and in the end the archive has to replace Redis.
+// upgradeAndRollBack replaces the nodes one by one while clients edit and type. If archiveURL is not empty, roles must
+// hold throughout, the idle rooms are cold whenever the build changes, and in the end the archive has to replace Redis.
 func upgradeAndRollBack(t *testing.T, r *report, older, newer build, archiveURL string) {
 	db := startRedis(t)
 	args := []string{"--save-interval", "500ms", "--room-idle-timeout", "1s"}
@@ -54,6 +54,7 @@ func upgradeAndRollBack(t *testing.T, r *report, older, newer build, archiveURL 
 	}
 	c := (&faultCluster{redis: db, client: db.Client(), binary: older.path, args: args}).startAll(t)
 	c.begin(t, c.usualLoad(t))
+	typists := startTypists(t, targets(c.nodes))
 	// Each build must find what the other one last wrote to rooms that have been idle since.
 	visits := 0
 	visitIdleRooms := func() {
@@ -94,6 +95,9 @@ func upgradeAndRollBack(t *testing.T, r *report, older, newer build, archiveURL 
 			poll.Until(t, fmt.Sprintf("checkpoints and logs in version %d", build.version), func() bool {
 				return writtenIn(t, c.client, build.version)
 			})
+			if build.version >= conditionsFormat {
+				typists.awaitWords(t)
+			}
 			visitIdleRooms()
 			// The counters end with the processes, so they are read before the next build starts.
 			if n := c.metric(t, "weft_archive_rollbacks_total") + c.metric(t, "weft_history_mismatches_total"); n > 0 {
@@ -113,10 +117,11 @@ func upgradeAndRollBack(t *testing.T, r *report, older, newer build, archiveURL 
 		c.replaceRedis(t, r, run.Finals)
 		visitIdleRooms()
 	}
+	typists.finish(t, r, c.nodes[0].Target)
 }
 
 // currentFormat is the format version that this checkout writes.
-const currentFormat = 6
+const currentFormat = 7
 
 // idleRooms is the number of rooms that are edited under one build and then left idle.
 const idleRooms = 50
