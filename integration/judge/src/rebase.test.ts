@@ -461,7 +461,7 @@ for (const isOnline of [true, false]) {
       tab.others({ 'new/text': { content } })
       tab.frame()
     }
-    else tab.client.connection.stop()
+    if (!isOnline) tab.client.connection.stop()
     await tab.undo()
     if (!isOnline) await tab.comeBack({ 'new/text': { content: 'Mine theirs' } })
     await tab.settle()
