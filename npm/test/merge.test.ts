@@ -189,6 +189,16 @@ for (const [name, base, replaced] of replacedLines) {
   })
 }
 
+await test('a sentence that one side has split is not there twice', () => {
+  for (const [base, mine, theirs] of [
+    ['Go. Pack tents now', 'Go. Pack early\nand the big red tents now', 'Go!? Pack tents now\nBye'],
+    ['가각', '. 갂간가각갈', '. 감가갑각'],
+  ]) {
+    const words = wordsOf(mergeText(p(base!), p(mine!), p(theirs!), html).text, true)
+    for (const part of base!.match(/[a-z]{2,}|\p{sc=Hangul}/giu)!) assert.equal(words.split(part).length, 2, words)
+  }
+})
+
 await test("a paragraph's alignment is merged apart from its words", () => {
   const right = '<p style="text-align: right;">'
   assert.equal(mergeText(p('a\nb'), `${right}a</p>${right}b</p>`, p('b c\na'), html).text, `${right}b c</p>${right}a</p>`)

@@ -93,6 +93,86 @@ await test('only words hold up a deletion, and only words are reported when thei
   }
 })
 
+await test('the redo of a deletion leaves the whole text in which someone has written since', async () => {
+  for (const isOnline of [true, false]) {
+    const tab = await open(merge)
+    tab.canvas.removeEntity('n')
+    await tab.undo()
+    await tab.settle()
+    const theirs = { [key]: { text: 'ship on Monday. Or not' } }
+    if (isOnline) tab.others(theirs)
+    else tab.client.connection.stop()
+    await tab.undo('redo')
+    if (!isOnline) await tab.comeBack(theirs)
+    await tab.settle()
+    assert.deepEqual([tab.room.state[key]?.text, tab.events.map(({ rule }) => rule)], [theirs[key].text, ['conflict']])
+  }
+})
+
+await test('the undo of a deletion that another tab has sent brings the component back', async () => {
+  const tab = await open()
+  tab.client.connection.stop()
+  tab.canvas.removeEntity('n')
+  tab.frame()
+  for (const event of ['frozen', 'shown'] as const) tab.happen(event)
+  const [edit] = tab.client.pending.edits
+  tab.room.receive({ type: 'patch', messageId: `${edit.tab}.${edit.number}`, documentPatches: [edit.patch] })
+  await tab.undo()
+  await tab.comeBack()
+  await tab.settle()
+  assert.equal(tab.room.state[key]?.text, stored.text)
+})
+
+await test('an edit from before an erasure quotes nothing', async () => {
+  for (const erasure of [{ _exists: false }, { text: 'removed' }]) {
+    const tab = await open()
+    tab.client.connection.stop()
+    await tab.set(key, { text: 'ship on Monday!' })
+    await tab.comeBack({ [key]: erasure }, { erased: 2 })
+    assert.deepEqual([await tab.settle(), tab.events], [[], [{ key, rule: 'erased', values: {} }]])
+  }
+})
+
+await test('a guarded text goes on after the room has rewritten or refused an earlier keystroke', async () => {
+  for (const applied of [[{ [key]: { text: '**** it' } }], []]) {
+    const tab = await open()
+    for (const text of ['darn it', 'do it']) {
+      await tab.set(key, { text })
+      await pass(100)
+    }
+    const [first] = tab.sent.splice(tab.sent.findIndex(({ documentPatches }) => documentPatches), 1)
+    const refusal = { type: 'ack', messageId: first.messageId, timestamp: tab.room.timestamp, refused: [{ key, field: 'text', rule: 'filter' }] }
+    tab.hear({ ...(applied.length > 0 ? tab.room.receive({ ...first, documentPatches: applied }) : refusal), applied })
+    await tab.settle()
+    assert.deepEqual([tab.room.state[key]!.text, tab.events], ['do it', []])
+  }
+})
+
+await test('the moves of a drag have no condition once the text before them is applied', async () => {
+  const tab = await open()
+  await tab.set(key, { text: 'mine' })
+  const edits = () => tab.sent.filter(({ documentPatches }) => documentPatches)
+  for (let likes = 0; likes < 4; likes++) {
+    await pass(100)
+    await tab.set(key, { likes })
+    await pass(100)
+    tab.hear(tab.room.receive(edits()[likes]))
+  }
+  assert.deepEqual(edits().map(({ after }) => after !== undefined), [false, true, false, false, false])
+})
+
+await test('a stored edit whose field a migration renames overwrites nothing', async () => {
+  const [browser, room] = [newBrowser(), newRoom()]
+  const tab = await member(room, build, { user: 'ada' }, browser)
+  tab.client.connection.stop()
+  await tab.set(key, { text: 'mine' })
+  await tab.client.close()
+  room.write({ [key]: { text: 'theirs' } })
+  const migrations = [{ name: 'v1', upgrade: ({ text, ...rest }: Fields) => ({ ...rest, body: text }) }]
+  const next = await member(room, { note: defineCanvasComponent({ name: 'note', sync: 'document', migrations }, { body: field.string() }) }, { user: 'ada' }, browser)
+  assert.deepEqual([await next.settle(), next.events.map(({ words }) => words)], [[], ['mine']])
+})
+
 await test('two pages that create one component merge it', async () => {
   const tab = await open(merge)
   tab.canvas.add({ 'm/note': { likes: 1, tags: ['mine'] } })

@@ -2,17 +2,17 @@
 //
 // An edit of a field with a rule is conditional: the room applies it only if it has the value that the edit builds on, and otherwise calls
 // it stale. So the page merges other people's changes only into edits that the room surely lacks. An edit in doubt is sent as it is, and
-// its ack ends the doubt. A receipt covers all earlier edits of its tab, so every edit behind a conditional one is conditional on it.
+// its ack ends the doubt. A receipt covers all earlier edits of its tab, so an edit behind an unanswered conditional one is conditional on it.
 import { expectationsOf, meets, withDigests } from './conditions.js'
 import type { Connection } from './connection.js'
 import { dropMovesIntoDeletedFrames, keepPlace } from './editor/placement.js'
-import { isEmpty, sizeOf, splitPatch } from './patch.js'
+import { entityOf, isEmpty, pick, sizeOf, splitPatch } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import { editIdOf, firstNumberOf, isInDoubt } from './pending.js'
 import type { Edit, Pending } from './pending.js'
 import type { Presence } from './presence.js'
 import { rebase, rebaseDeltas } from './rebase.js'
-import { explainRefusals, settleUnreceipted } from './refusals.js'
+import { explainRefusals, followRewrites, settleUnreceipted } from './refusals.js'
 import type { Reason } from './refusals.js'
 import type { Screen } from './screen.js'
 import { Timer } from './timers.js'
@@ -62,7 +62,8 @@ interface Flight {
   patches: Patch[]
   isResend: boolean
   expected?: Patch
-  isConditional: boolean
+  /** The last edit with expected values, up to this one, that the room may lack. The next edit must not overtake it. */
+  anchor?: string
   /** It is set by a stale ack. The flight lasts until the edits behind it are answered too. */
   stale?: string[]
 }
@@ -119,6 +120,8 @@ export class EditSender {
       this.turns.onOwnWrite(applied ?? patches)
       if (this.link.live) pending.confirmed.apply(applied ?? patches, timestamp)
       pending.remove(edit)
+      if (applied) followRewrites(pending, edit, applied)
+      if (applied?.length !== 0) for (const other of this.#flights.values()) if (other.anchor === messageId) other.anchor = undefined
       if (refused) this.owner.onRefused(explainRefusals(pending, edit, refused, applied, (key) => this.turns.awaitOwnPause(key)))
     }
     this.merge()
@@ -130,8 +133,9 @@ export class EditSender {
     const { pending } = this.owner
     if (this.#flights.size > 0 && [...this.#flights.values()].every(({ stale }) => stale)) this.#takeBackStale()
     for (const edit of pending.edits) {
+      if (this.link.isErased(edit.madeAt)) continue // a refusal would quote erased content
       const before = { ...edit.patch }
-      const { bases } = edit
+      const bases = { ...edit.bases }
       const current = (key: string) => pending.tryView(key, edit)
       let refusals: Refusal[] = []
       if (isInDoubt(edit)) rebaseDeltas(edit, current)
@@ -139,7 +143,7 @@ export class EditSender {
       for (const refusal of refusals.filter(({ rule }) => rule === 'conflict')) {
         const { key, values } = refusal
         if (edit.fromEditor && values._exists === false) keepPlace(pending, edit, key)
-        this.owner.onConflict?.(refusal, edit, bases?.[key] ?? {}, current(key) ?? {})
+        this.owner.onConflict?.(refusal, edit, bases[key] ?? {}, current(key) ?? {})
       }
       const changed = Object.keys(before).filter((key) => edit.patch[key] !== before[key])
       if (changed.length > 0 && !isInDoubt(edit)) edit.merged = true
@@ -163,7 +167,7 @@ export class EditSender {
     this.owner.onRefused(settleUnreceipted(pending, stale))
     for (const edit of pending.edits) {
       const isBehindStale = edit.sentAt === undefined && stale.some(({ tab, piece }) => tab === edit.tab && piece === edit.piece)
-      if (stale.includes(edit) || isBehindStale) edit.sentAt = edit.mayBeSent = edit.unreceipted = undefined
+      if (stale.includes(edit) || isBehindStale) edit.sentAt = edit.shared = edit.unreceipted = undefined
     }
     pending.joinUnsent()
     this.#giveUp(this.#contradicted.splice(0))
@@ -174,7 +178,13 @@ export class EditSender {
     const { pending } = this.owner
     for (const key of keys) {
       const edit = pending.edits.find(({ patch }) => key in patch)
-      if (edit) this.#reject(edit, 'conflict', 'the page cannot read the value that the room has')
+      if (!edit) continue
+      const isLost = (other: string) => entityOf(other) === entityOf(key)
+      const lost = { ...edit, patch: pick(edit.patch, isLost) }
+      edit.patch = pick(edit.patch, (other) => !isLost(other))
+      Object.keys(lost.patch).forEach(pending.onChange)
+      const problem = 'the page cannot read the value that the room has'
+      this.owner.onRefused(explainRefusals(pending, lost, [{ key, rule: 'conflict', problem }]))
     }
   }
 
@@ -230,8 +240,7 @@ export class EditSender {
     const { pending, presence, connection } = this.owner
     const messageId = editIdOf(edit)
     const expected = expectationsOf(pending, edit, patch)
-    const [previousId, previous] = [...this.#flights].at(-1) ?? []
-    let after = previous?.isConditional ? previousId : undefined
+    let after = [...this.#flights.values()].at(-1)?.anchor
     // This only asks for the edit's own receipt. Its values could be as expected again although it has been applied.
     if (expected && edit.unreceipted) after = messageId
     const isConditional = expected !== undefined || after !== undefined
@@ -243,7 +252,7 @@ export class EditSender {
     const patches = [JSON.parse(JSON.stringify(patch)) as Patch]
     edit.sentAt ??= pending.confirmed.timestamp
     edit.unreceipted ||= !this.link.sessionInfo
-    this.#flights.set(messageId, { edit, patches, isResend, expected, isConditional })
+    this.#flights.set(messageId, { edit, patches, isResend, expected, anchor: expected ? messageId : after })
     this.turns.onSent(edit)
     connection.send({
       type: 'patch',

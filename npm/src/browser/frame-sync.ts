@@ -222,7 +222,7 @@ export class FrameSync {
     const forRoom = this.#editor?.afterCapture(edit) ?? edit
     this.owner.onRefused(this.screen.merge(forRoom, isUndo))
     if (!isEmpty(forRoom)) {
-      this.owner.pending.add(forRoom, isUndo)
+      this.owner.pending.add(forRoom, isUndo ? this.screen.undoneIn(forRoom) : undefined)
       this.owner.pacer.onEdit()
     }
     return recorded

@@ -224,6 +224,9 @@ export function internalsOf(canvasStore: object) {
       history
         ? [history.pendingInverse, ...history.undoStack.map(({ inverse }) => inverse), ...history.redoStack.map(({ forward }) => forward)]
         : [],
+    isRedo: (step: Patch): boolean => history?.redoStack.some(({ forward }) => forward === step) ?? false,
+    /** Reports whether the user's latest step deletes a component. An undo of its creation is no such step, but a redo of its deletion is. */
+    hasDeleted: (key: string): boolean => history?.undoStack.at(-1)?.forward[key]?._exists === false,
     hasKnownHistory: history === store.historyAdapter,
 
     events: (): EventLog => ecs.ctx,

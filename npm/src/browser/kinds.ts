@@ -36,6 +36,8 @@ export interface Kind<T = unknown> {
   isDelta?: boolean
   /** Whether a change is a difference, so that no value shows whether the room has had it. */
   isRelative?: boolean
+  /** Whether any two changes conflict. */
+  isGuarded?: boolean
   /** Whether people change it key by key, and take turns. */
   isTyped?: boolean
 }
@@ -70,6 +72,7 @@ function guardedKind<T>(accepts: Kind['accepts'], wordsOf: (value: T) => string)
     merge: (base, mine, theirs) =>
       equal(mine, base) || equal(mine, theirs) ? { value: theirs } : conflictWith(theirs, 'someone else has changed it too', wordsOf(mine)),
     wordsOf,
+    isGuarded: true,
   }
 }
 

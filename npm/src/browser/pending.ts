@@ -49,7 +49,7 @@ export interface Edit extends Change {
   madeAt: number
   sentAt?: number
   /** Whether another tab may have sent it without telling this one. */
-  mayBeSent?: boolean
+  shared?: boolean
   /** Whether other people's changes have been merged into it. */
   merged?: boolean
   /** Whether the room may have applied it, or a part of it, without a receipt that covers it. */
@@ -61,7 +61,7 @@ export const editIdOf = ({ tab, piece = '', number }: Edit): string => `${tab}${
 export const firstNumberOf = ({ number, firstNumber = number }: Edit): number => firstNumber
 
 /** Reports whether the room may have an edit. Only an ack can tell. */
-export const isInDoubt = ({ sentAt, mayBeSent = false }: Edit): boolean => sentAt !== undefined || mayBeSent
+export const isInDoubt = ({ sentAt, shared = false }: Edit): boolean => sentAt !== undefined || shared
 
 /** An edit of this size takes no further components. So storing it stays cheap, and little is lost if it exceeds a limit of the room. */
 const maxEditBytes = 32_000
@@ -152,14 +152,13 @@ export class Pending {
 
   /**
    * Adds the changes of a frame, and returns their edit. They join the last edit if that is unsent, under a new number: another tab may
-   * have sent its stored form.
+   * have sent its stored form. An undo or a redo has `undone`.
    */
-  add(patch: Patch, isUndo = false): Edit {
-    const change = { patch, bases: {} as Patch, merge: this.#rulesFor(patch), versions: {} as Edit['versions'], undone: [] as string[] }
+  add(patch: Patch, undone?: string[]): Edit {
+    const change = { patch, bases: {} as Patch, merge: this.#rulesFor(patch), versions: {} as Edit['versions'], undone }
     for (const [key, entry] of Object.entries(patch)) {
-      const base = this.#baseOf(key, entry, isUndo)
+      const base = this.#baseOf(key, entry, undone !== undefined)
       if (base) change.bases[key] = base
-      if (isUndo && entry._exists === false) change.undone.push(key)
       change.versions[componentNameOf(key)] = this.schema(key)?.def.currentVersion ?? null
     }
     let edit = this.edits.at(-1)
@@ -224,7 +223,7 @@ export class Pending {
 
   /** Makes later changes start a new edit, because another tab or sender may now send the existing ones. */
   seal(): void {
-    for (const edit of this.edits) edit.mayBeSent = true
+    for (const edit of this.edits) edit.shared = true
     const last = this.edits.filter(({ tab }) => tab === this.tab).at(-1)
     if (last) last.sealed = true
   }
@@ -239,13 +238,17 @@ export class Pending {
         if (!def) continue
         versions[def.name] = def.currentVersion
         const version = def.name in originalVersions ? originalVersions[def.name] : def.currentVersion
-        const upgrade = (fields: Fields) => migrateEntry(def, fields, version, this.confirmed.get(key))
-        patch[key] = upgrade(entry)
-        if (version !== def.currentVersion && bases?.[key]) bases[key] = upgrade(bases[key])
+        const stored = this.confirmed.get(key)
+        patch[key] = migrateEntry(def, entry, version, stored)
+        const base = version !== def.currentVersion && bases?.[key]
+        if (base) {
+          const whole = migrate(def, { ...(stored ?? def.default()), ...base, _exists: true, _version: version })
+          bases[key] = '_exists' in base ? { ...whole, _exists: base._exists } : pick(whole, (name) => name in patch[key]!)
+        }
         this.onChange(key)
       }
       if (this.merge && bases) edit.merge = this.#rulesFor(patch)
-      edit.mayBeSent = true
+      edit.shared = true
     }
     let at = this.edits.map(({ sentAt }) => sentAt !== undefined).lastIndexOf(true) + 1
     for (const edit of edits) {

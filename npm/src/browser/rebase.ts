@@ -69,8 +69,13 @@ export function dropField(change: Change, { key, field }: FieldChange): void {
   setEntry(change, key, omit(change.patch[key] ?? {}, field))
 }
 
+function replaceBase(change: Change, key: string, base: Fields): void {
+  change.bases ??= {}
+  change.bases[key] = base
+}
+
 export function setBase(change: Change, key: string, fields: Fields): void {
-  change.bases = { ...change.bases, [key]: { ...change.bases?.[key], ...fields } }
+  replaceBase(change, key, { ...change.bases?.[key], ...fields })
 }
 
 /** Returns the user's words in a change, unless it has changed only their markup, as an editor may do when a text is merely opened. */
@@ -92,11 +97,24 @@ export function refusalOf(
   return refusal
 }
 
-const keysOfEntity = ({ patch }: Change, key: string) => Object.keys(patch).filter((other) => entityOf(other) === entityOf(key))
+type KeysOfEntity = (key: string) => string[]
+
+/** Groups a patch's keys by entity when they are first asked for. */
+export function keysByEntity(patch: Patch): KeysOfEntity {
+  let groups: Map<string, string[]> | undefined
+  return (key) => {
+    if (!groups) {
+      groups = new Map()
+      for (const other in patch) groups.set(entityOf(other), [...(groups.get(entityOf(other)) ?? []), other])
+    }
+    return groups.get(entityOf(key)) ?? []
+  }
+}
 
 /** Merges a change into the current components, in place. It returns the parts that have lost. */
 export function rebase(change: Change, current: Current): Refusal[] {
   const refusals: Refusal[] = []
+  const keysOf = keysByEntity(change.patch)
   for (const key of Object.keys(change.patch)) {
     const changes = fieldChangesOf(change, key).filter(isConditional)
     const data = changes.length > 0 ? current(key) : null
@@ -105,8 +123,8 @@ export function rebase(change: Change, current: Current): Refusal[] {
       if (!('_exists' in change.patch[key]!)) refusals.push(...dropUpdate(change, changes))
       continue
     }
-    if (data && isCreation(change, key)) turnIntoUpdates(change, key, current)
-    refusals.push(...rebaseEntry(change, key, data ?? {}))
+    if (data && isCreation(change, key)) turnIntoUpdates(change, keysOf(key), current)
+    refusals.push(...rebaseEntry(change, key, data ?? {}, false, keysOf))
     if ('_exists' in (change.patch[key] ?? {})) continue
     for (const merged of fieldChangesOf(change, key)) if (equal(merged.mine, merged.base)) dropField(change, merged)
   }
@@ -124,16 +142,16 @@ export function rebaseDeltas(change: Change, current: Current): void {
 }
 
 /** Merges an update or a deletion into a component that exists. With `isUndo`, the entry restores earlier values. */
-export function rebaseEntry(change: Change, key: string, data: Fields, isUndo = false): Refusal[] {
+export function rebaseEntry(change: Change, key: string, data: Fields, isUndo = false, keysOf = keysByEntity(change.patch)): Refusal[] {
   const changes = fieldChangesOf(change, key)
   if (change.patch[key]?._exists !== false) return changes.flatMap((field) => mergeField(change, field, data, isUndo) ?? [])
 
   const written = changes.find((field) => hasUnseenWords(data, field))
   if (!written) return []
-  for (const other of keysOfEntity(change, key)) if (change.patch[other]!._exists === false) delete change.patch[other]
+  for (const other of keysOf(key)) if (change.patch[other]?._exists === false) delete change.patch[other]
   if (isUndo || change.undone?.includes(key)) {
     change.patch[key] = Object.fromEntries(changes.map(({ field, rule }) => [field, rule.blank]))
-    change.bases = { ...change.bases, [key]: Object.fromEntries(changes.map(({ field, base }) => [field, base])) }
+    replaceBase(change, key, Object.fromEntries(changes.map(({ field, base }) => [field, base])))
     rebaseEntry(change, key, data, true)
   }
   const problem = 'someone else has written in it, so it was not deleted'
@@ -161,12 +179,12 @@ function dropUpdate(change: Change, changes: FieldChange[]): Refusal[] {
 }
 
 /** The room has the entity that a change adds or brings back. Of its components, only what the user has changed is left. */
-export function turnIntoUpdates(change: Change, key: string, current: Current): void {
-  for (const other of keysOfEntity(change, key)) {
+export function turnIntoUpdates(change: Change, keys: string[], current: Current): void {
+  for (const other of keys) {
     if (!isCreation(change, other) || !current(other)) continue
     const bases = omit(change.bases?.[other] ?? {}, '_exists')
     for (const { field, base } of fieldChangesOf(change, other)) bases[field] = base
-    change.bases = { ...change.bases, [other]: bases }
+    replaceBase(change, other, bases)
     setEntry(change, other, changedFields(bases, omit(change.patch[other]!, '_exists', '_version')))
   }
 }

@@ -3,7 +3,18 @@ import { kindOf } from './kinds.js'
 import { equal, omit, pick } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Edit, Pending } from './pending.js'
-import { dropField, fieldChangesOf, isConditional, isCreation, refusalOf, setBase, turnIntoUpdates, typedWords, valueIn } from './rebase.js'
+import {
+  dropField,
+  fieldChangesOf,
+  isConditional,
+  isCreation,
+  keysByEntity,
+  refusalOf,
+  setBase,
+  turnIntoUpdates,
+  typedWords,
+  valueIn,
+} from './rebase.js'
 import type { FieldChange } from './rebase.js'
 import type { Refusal } from './types.js'
 
@@ -26,6 +37,14 @@ function drop(pending: Pending, changes: EditedField[]): void {
   for (const change of changes) {
     dropField(change.edit, change)
     pending.onChange(change.key)
+  }
+}
+
+/** A guarded value that a rule or a filter has rewritten is still the user's own, so the next change of it is no conflict. */
+export function followRewrites(pending: Pending, edit: Edit, applied: Patch[]): void {
+  for (const { edit: next, key, field, rule, base } of updatesIn(pending, () => applied.flatMap(Object.keys))) {
+    const entry = applied.find((patch) => field in (patch[key] ?? {}))?.[key]
+    if (entry && kindOf(rule).isGuarded && equal(base, edit.patch[key]?.[field])) setBase(next, key, { [field]: entry[field] })
   }
 }
 
@@ -68,7 +87,8 @@ export function explainRefusals(
         const isRewritten = applied.some((patch) => field in (patch[key] ?? {}))
         const change = isRewritten ? sent : withLaterTyping(pending, sent)
         values[field] = change.mine
-        covered.set(id, !isRewritten && !('_exists' in entry) && awaitsPause(key))
+        // The room has yet to judge a later value, which may be a correction.
+        covered.set(id, !isRewritten && !('_exists' in entry) && (awaitsPause(key) || !equal(change.mine, sent.mine)))
         if (covered.get(id)) setBase(pending.add({ [key]: values }), key, { [field]: base })
         words.push(typedWords(change) ?? '')
       }
@@ -87,9 +107,12 @@ export function settleUnreceipted(pending: Pending, stale: Edit[]): Refusal[] {
   const refusals: Refusal[] = []
   const unknown = stale.filter(({ unreceipted }) => unreceipted)
   const keys = [...new Set(unknown.flatMap(({ patch }) => Object.keys(patch)))]
-  for (const edit of unknown)
+  for (const edit of unknown) {
+    const keysOf = keysByEntity(edit.patch)
     for (const key of Object.keys(edit.patch))
-      if (isCreation(edit, key) && fieldChangesOf(edit, key).length > 0) turnIntoUpdates(edit, key, (key) => pending.tryView(key, edit))
+      if (isCreation(edit, key) && fieldChangesOf(edit, key).length > 0)
+        turnIntoUpdates(edit, keysOf(key), (key) => pending.tryView(key, edit))
+  }
   keys.forEach(pending.onChange)
   const isUnknown = ({ edit }: EditedField) => unknown.includes(edit)
   const runs = new Map<string, EditedField[]>()

@@ -38,7 +38,8 @@ export class Screen {
     if (!known || equal(known, shown)) return
     for (const patch of this.world.steps()) {
       if (!patch[key] || patch[key]._exists) continue
-      const conflicts = rebaseEntry({ patch, bases: { [key]: known }, merge: this.pending.merge }, key, shown, true)
+      const isDeletion = patch[key]._exists === false && this.world.isRedo(patch)
+      const conflicts = rebaseEntry({ patch, bases: { [key]: known }, merge: this.pending.merge }, key, shown, !isDeletion)
       for (const conflict of conflicts) patch[key] = { [conflictMark + conflict.field]: conflict, ...patch[key] }
     }
     // The store drops the open step if it ends with the values that its undo would restore.
@@ -120,11 +121,16 @@ export class Screen {
     })
   }
 
+  /** Returns the keys whose creation the patch of an undo or a redo takes back. */
+  undoneIn(patch: Patch): string[] {
+    return Object.keys(patch).filter((key) => patch[key]!._exists === false && !this.world.hasDeleted(key))
+  }
+
   /** Merges the room's changes that the screen does not show yet into the user's, in place. It returns the parts that have lost. */
   merge(patch: Patch, isUndo: boolean): Refusal[] {
     const { pending } = this
     const bases: Patch = {}
-    const change: Change = { patch, bases, merge: pending.merge, undone: isUndo ? Object.keys(patch) : [] }
+    const change: Change = { patch, bases, merge: pending.merge, undone: isUndo ? this.undoneIn(patch) : [] }
     for (const [key, entry] of Object.entries(patch)) {
       const known = this.#known.get(key)
       if (isUndo && entry._exists) bases[key] = { ...entry, _exists: false }
@@ -133,7 +139,7 @@ export class Screen {
       if (!isUndo && fields.some(({ rule }) => kindOf(rule).isTyped)) pending.lastTyped = { key, at: performance.now() }
       if (!isUndo || !entry._exists) this.#follow(key, entry)
     }
-    const refusals = rebase(change, (key) => pending.tryView(key))
+    const refusals = rebase({ ...change, bases: { ...bases } }, (key) => pending.tryView(key))
     for (const refusal of refusals.filter(({ rule }) => rule === 'conflict'))
       this.onConflict(refusal, change, bases[refusal.key] ?? {}, pending.tryView(refusal.key) ?? {})
     return refusals

@@ -112,7 +112,8 @@ export class Session {
     if (m.documentPatches && this.live) {
       if (m.clientId) this.#edits.turns.onOthersWrite(m.documentPatches)
       pending.confirmed.apply(m.documentPatches, m.timestamp, !m.clientId)
-      this.#edits.merge()
+      const keys = m.documentPatches.flatMap(Object.keys)
+      if (pending.edits.some(({ patch }) => keys.some((key) => key in patch))) this.#edits.merge()
     } else if (m.documentPatches && !m.clientId) {
       this.#missed.push(...m.documentPatches)
     }

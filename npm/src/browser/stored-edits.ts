@@ -24,7 +24,8 @@ export function upgradeEdits(edits: OldEdit[]): Refusal[] {
       const { key, field } = change
       const sent = sentTexts[key]
       const words = lost[key]
-      if (words !== undefined) refusals.push(refusalOf(change, 'conflict', 'someone else has changed the same sentence', words))
+      // In its first form, the text meets its conflict again.
+      if (words !== undefined && !sent) refusals.push(refusalOf(change, 'conflict', 'someone else has changed the same sentence', words))
       if (sent) edit.patch[key] = { ...edit.patch[key], [field]: sent.mine }
       const base = sent?.base ?? lastSent.get(key)
       if (base !== undefined) setBase(edit, key, { [field]: base })

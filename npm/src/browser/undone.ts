@@ -2,10 +2,9 @@
 import { fieldGroupOf } from './editor/fields.js'
 import { equal, omit, pick } from './patch.js'
 import type { Fields } from './patch.js'
+import { isInDoubt } from './pending.js'
 import type { Edit, Pending } from './pending.js'
 import { isConditional, rulesOf, setEntry } from './rebase.js'
-
-const wasSent = ({ sentAt }: Edit) => sentAt !== undefined
 
 /** Returns the edits of each key, in order. */
 function editsByKey(edits: Edit[]): Map<string, Edit[]> {
@@ -19,7 +18,7 @@ export function dropUndoneChanges(pending: Pending, edits: Edit[]): void {
   for (const [key, chain] of editsByKey(edits)) {
     const before = chain.map(({ patch }) => patch[key])
     const stored = pending.confirmed.get(key)
-    const mayHaveDeleted = !stored && chain.some((edit) => wasSent(edit) && '_exists' in edit.patch[key]!)
+    const mayHaveDeleted = !stored && chain.some((edit) => isInDoubt(edit) && '_exists' in edit.patch[key]!)
     if (!mayHaveDeleted) dropUndoneDeletions(key, chain)
     dropUndoneUpdates(
       key,
@@ -55,11 +54,11 @@ function dropUndoneUpdates(key: string, chain: Edit[], stored?: Fields): void {
   const first = Object.assign({}, ...chain.map(({ patch, bases }) => pick(bases![key]!, (name) => name in patch[key]!)).reverse()) as Fields
   const last = Object.assign({}, ...chain.map(({ patch }) => patch[key])) as Fields
   const mayBeStored = (name: string) =>
-    !equal(stored?.[name], last[name]) && chain.some((edit) => wasSent(edit) && equal(edit.patch[key]![name], stored?.[name]))
+    !equal(stored?.[name], last[name]) && chain.some((edit) => isInDoubt(edit) && equal(edit.patch[key]![name], stored?.[name]))
   // Others may have built on an earlier edit of such a field, and its undo overwrites nothing.
   const isMerged = (name: string) => {
     const rule = rulesOf(chain[0]!, key)[name]
-    return rule !== undefined && (chain.length > 1 || wasSent(chain[0]!)) && isConditional({ rule })
+    return rule !== undefined && (chain.length > 1 || isInDoubt(chain[0]!)) && isConditional({ rule })
   }
   const isReverted = (name: string) => !(name in last) || (equal(first[name], last[name]) && !mayBeStored(name) && !isMerged(name))
   const groupOf = (name: string) => (chain[0]!.fromEditor ? fieldGroupOf(key, name) : [name])

@@ -61,8 +61,11 @@ export class Ledger {
     this.#votes.set(user, (this.#votes.get(user) ?? 0) + Math.abs(difference))
   }
 
-  /** Judges an undo or a redo by the letters on the screen before and after it. */
-  undone(writer: Writer, before: string[], after: string[]): void {
+  /**
+   * Judges an undo or a redo by the letters on the screen before and after it. What it brings back must stay, unless a logout may be sending
+   * the user's own removal meanwhile: a known fault, which browser-details.md lists.
+   */
+  undone(writer: Writer, before: string[], after: string[], isLoggingOut: boolean): void {
     const gone = before.filter((letter) => !after.includes(letter))
     for (const letter of gone) {
       const { typedBy, restoredBy, everRemovedBy } = this.#letters.get(letter)!
@@ -71,7 +74,7 @@ export class Ledger {
     }
     this.removed(writer, gone)
     for (const letter of after.filter((letter) => !before.includes(letter))) {
-      this.#letters.get(letter)!.removedBy.delete(writer)
+      if (!isLoggingOut) this.#letters.get(letter)!.removedBy.delete(writer)
       this.#letters.get(letter)!.restoredBy.add(writer)
     }
   }

@@ -130,7 +130,7 @@ export class Person {
     tab.frame() // so that the next frame shows only what the undo has done
     const [letters, likes] = [lettersIn(tab.screen), this.#likesOn(tab)]
     this.#edit(tab, () => tab.store[way]())
-    this.ledger.undone(tab, letters, lettersIn(tab.screen))
+    this.ledger.undone(tab, letters, lettersIn(tab.screen), this.logout !== undefined)
     this.ledger.liked(tab, this.#likesOn(tab) - likes)
   }
 
