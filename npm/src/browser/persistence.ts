@@ -235,7 +235,7 @@ export class Persistence {
 
   scheduleSave(): void {
     if (!this.#availableStorage) return
-    if (this.pending.edits.length > 0)
+    if (this.pending.edits.length > 0 || this.#availableStorage.hasEdits)
       this.#schedule(this.#timers.edits, durations.saveEditsDelay, () => this.#availableStorage?.saveEdits())
     this.#schedule(this.#timers.copy, durations.saveCopyDelay, () => this.save())
   }

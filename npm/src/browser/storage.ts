@@ -71,6 +71,10 @@ export class Storage {
     return (local?.[1] ?? []) as [string, Fields][]
   }
 
+  get hasEdits(): boolean {
+    return this.#stored.size > 0
+  }
+
   /** Continues with a new connection after a failure. It is unknown which writes have succeeded, so the next ones rewrite everything. */
   resume(disk: Disk): void {
     this.disk = disk

@@ -34,10 +34,13 @@ interface Letter {
 export class Ledger {
   readonly #letters = new Map<string, Letter>()
   #likes = 0
-  /** By user, how often they have changed the counter. */
-  readonly #votes = new Map<string, number>()
   /** The users who were told that it is unknown whether the room has some of those changes. */
   readonly #unsure = new Set<string>()
+
+  /** The users whose logout has sent the work of a tab that stayed open. browser-details.md says what they may lose: a change that takes that work back. */
+  readonly racedLogout = new Set<string>()
+  /** By user, their changes of the counter. */
+  readonly #differences = new Map<string, number[]>()
 
   get letters(): number {
     return this.#letters.size
@@ -58,14 +61,11 @@ export class Ledger {
 
   liked({ user }: Writer, difference: number): void {
     this.#likes += difference
-    this.#votes.set(user, (this.#votes.get(user) ?? 0) + Math.abs(difference))
+    this.#differences.set(user, [...(this.#differences.get(user) ?? []), difference])
   }
 
-  /**
-   * Judges an undo or a redo by the letters on the screen before and after it. What it brings back must stay, unless a logout may be sending
-   * the user's own removal meanwhile: a known fault, which browser-details.md lists.
-   */
-  undone(writer: Writer, before: string[], after: string[], isLoggingOut: boolean): void {
+  /** Judges an undo or a redo by the letters on the screen before and after it. */
+  undone(writer: Writer, before: string[], after: string[]): void {
     const gone = before.filter((letter) => !after.includes(letter))
     for (const letter of gone) {
       const { typedBy, restoredBy, everRemovedBy } = this.#letters.get(letter)!
@@ -74,7 +74,7 @@ export class Ledger {
     }
     this.removed(writer, gone)
     for (const letter of after.filter((letter) => !before.includes(letter))) {
-      if (!isLoggingOut) this.#letters.get(letter)!.removedBy.delete(writer)
+      this.#letters.get(letter)!.removedBy.delete(writer)
       this.#letters.get(letter)!.restoredBy.add(writer)
     }
   }
@@ -95,13 +95,16 @@ export class Ledger {
   checkEnd(state: Patch, tally?: string): void {
     this.checkNothingDoubled(state)
     const present = new Set(lettersIn(liveParts(state)))
-    for (const [letter, { typedBy, restoredBy, removedBy, returnedTo }] of this.#letters) {
+    for (const [letter, { typedBy, restoredBy, removedBy, everRemovedBy, returnedTo }] of this.#letters) {
       const isReturned = [typedBy, ...restoredBy].some(({ user }) => returnedTo.has(user))
-      if (!present.has(letter) && removedBy.size === 0 && !isReturned)
+      const isRemoved = removedBy.size > 0 || [...everRemovedBy].some(({ user }) => this.racedLogout.has(user))
+      if (!present.has(letter) && !isRemoved && !isReturned)
         throw new Failure('no letter is lost in silence', `${letter} of ${typedBy.name} is not in ${JSON.stringify(liveParts(state))}`)
     }
     const likes = tally ? state[tally].likes : 0
-    const unsure = [...this.#unsure].reduce((sum, user) => sum + this.#votes.get(user)!, 0)
+    const isUnsure = ([user, differences]: [string, number[]]) =>
+      this.#unsure.has(user) || (this.racedLogout.has(user) && differences.some((d) => d > 0) && differences.some((d) => d < 0))
+    const unsure = [...this.#differences].filter(isUnsure).flatMap(([, differences]) => differences).reduce((sum, d) => sum + Math.abs(d), 0)
     if (Math.abs(Number(likes) - this.#likes) > unsure) throw new Failure('a difference counts once', `the room has ${String(likes)} likes, not ${this.#likes}`)
   }
 }

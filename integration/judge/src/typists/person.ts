@@ -44,7 +44,7 @@ export class Person {
     ['reconnects', 4, (tab) => tab.happen('online')],
     ['reloads', 3, (tab) => this.#reload(tab)],
     ['changes tabs', 4, (tab) => this.#changeTabs(tab)],
-    ['sends the unsent work', 2, () => (this.logout ??= this.browser.sendUnsentWork().finally(() => (this.logout = undefined)))],
+    ['sends the unsent work', 2, () => this.#logOut()],
   ]
 
   /** Does what is due at this time. */
@@ -64,6 +64,12 @@ export class Person {
     this.trace?.(`${tab.name} ${name}`)
     const done = action(tab)
     if (done !== this.logout) await done
+  }
+
+  #logOut(): Promise<void> {
+    const { browser, ledger, tabs } = this
+    if (tabs.some(({ client }) => client.state.unsaved)) ledger.racedLogout.add(browser.user)
+    return (this.logout ??= browser.sendUnsentWork().finally(() => (this.logout = undefined)))
   }
 
   #pickKey(tab: Tab, component: string): string | undefined {
@@ -130,7 +136,7 @@ export class Person {
     tab.frame() // so that the next frame shows only what the undo has done
     const [letters, likes] = [lettersIn(tab.screen), this.#likesOn(tab)]
     this.#edit(tab, () => tab.store[way]())
-    this.ledger.undone(tab, letters, lettersIn(tab.screen), this.logout !== undefined)
+    this.ledger.undone(tab, letters, lettersIn(tab.screen))
     this.ledger.liked(tab, this.#likesOn(tab) - likes)
   }
 

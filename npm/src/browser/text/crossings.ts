@@ -31,7 +31,8 @@ export function crossesBorder(passage: Versions, text: Versions): boolean {
   const countsOf = (part: string) => texts.map((letters) => letters.split(part).length - 1)
   const hasMoved = (part: string) => countsOf(part).every((count) => count === 1) && old.includes(part) !== next.includes(part)
   const isUnique = (part: string) => countsOf(part).every((count) => count <= 1)
-  const hasCrossed = (letter: string) => hasMoved(letter) && !hasPassed(letter, uniqueIn([...texts[0]]), uniqueIn([...texts[1]]))
+  const placesOf = (letter: string, text: string) => uniqueIn([...text].filter((other) => other === letter || !old.includes(other)))
+  const hasCrossed = (letter: string) => hasMoved(letter) && !hasPassed(letter, placesOf(letter, texts[0]), placesOf(letter, texts[1]))
   // The user may have gone on editing the letters that have moved.
   const hasPartlyMoved = (letters: string[]) => letters.every(isUnique) && letters.some(hasCrossed)
   const { from, to, start, end } = trimHunk(old, next)
