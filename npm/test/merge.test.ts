@@ -194,8 +194,8 @@ await test('a sentence that one side has split is not there twice', () => {
     ['Go. Pack tents now', 'Go. Pack early\nand the big red tents now', 'Go!? Pack tents now\nBye'],
     ['가각', '. 갂간가각갈', '. 감가갑각'],
   ]) {
-    const words = wordsOf(mergeText(p(base!), p(mine!), p(theirs!), html).text, true)
-    for (const part of base!.match(/[a-z]{2,}|\p{sc=Hangul}/giu)!) assert.equal(words.split(part).length, 2, words)
+    const words = wordsOf(mergeText(p(base), p(mine), p(theirs), html).text, true)
+    for (const part of base.match(/[a-z]{2,}|\p{sc=Hangul}/giu)!) assert.equal(words.split(part).length, 2, words)
   }
 })
 
