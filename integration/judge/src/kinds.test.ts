@@ -161,6 +161,21 @@ await test('the moves of a drag have no condition once the text before them is a
   assert.deepEqual(edits().map(({ after }) => after !== undefined), [false, true, false, false, false])
 })
 
+await test("an edit does not overtake a stale one of its tab behind another tab's edit that the room has", async () => {
+  const tab = await open(merge)
+  await tab.set(key, { text: 'ship on Monday now' })
+  await pass(100)
+  const other = { tab: 'other', number: 1, time: Date.now(), madeAt: 1, versions: {}, patch: { [key]: { likes: 6 } }, bases: { [key]: { likes: 5 } } }
+  tab.room.receive({ type: 'patch', messageId: 'other.1', documentPatches: [{ [key]: { likes: 6, text: 'sail on Monday' } }] })
+  tab.client.pending.adopt([other])
+  tab.client.flush()
+  await tab.set(key, { name: 'b' })
+  await pass(100)
+  tab.hear({ type: 'patch', clientId: 'other', documentPatches: [{ [key]: { likes: 6, text: 'sail on Monday' } }], timestamp: tab.room.timestamp })
+  await tab.settle()
+  assert.deepEqual(tab.room.state[key], { _exists: true, ...stored, likes: 6, name: 'b', text: 'sail on Monday now' })
+})
+
 await test('a stored edit whose field a migration renames overwrites nothing', async () => {
   const [browser, room] = [newBrowser(), newRoom()]
   const tab = await member(room, build, { user: 'ada' }, browser)

@@ -240,7 +240,10 @@ export class EditSender {
     const { pending, presence, connection } = this.owner
     const messageId = editIdOf(edit)
     const expected = expectationsOf(pending, edit, patch)
-    let after = [...this.#flights.values()].at(-1)?.anchor
+    // Another tab's edit in between may have its receipt already, so the edit's own tab comes first.
+    const flights = [...this.#flights.values()]
+    const own = flights.filter(({ edit: { tab, piece } }) => tab === edit.tab && piece === edit.piece)
+    let after = own.at(-1)?.anchor ?? flights.at(-1)?.anchor
     // This only asks for the edit's own receipt. Its values could be as expected again although it has been applied.
     if (expected && edit.unreceipted) after = messageId
     const isConditional = expected !== undefined || after !== undefined
