@@ -355,7 +355,9 @@ func refusedAs(st step, err error) (*canvas.End, error) {
 	if st.Defect == "forged" {
 		no.Text = "" // the wording differs between servers
 	}
-	return &canvas.End{Code: 1008, Reason: no.Text}, nil
+	// Only Weft takes a token from a header.
+	reason := strings.TrimSuffix(no.Text, ", and no token in the header Sec-WebSocket-Protocol, which every proxy must pass on")
+	return &canvas.End{Code: 1008, Reason: reason}, nil
 }
 
 // collect sends a barrier on each client, the actor first, and takes their frames.

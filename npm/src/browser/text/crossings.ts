@@ -32,7 +32,8 @@ export function crossesBorder(passage: Versions, text: Versions): boolean {
   const hasMoved = (part: string) => countsOf(part).every((count) => count === 1) && old.includes(part) !== next.includes(part)
   const isUnique = (part: string) => countsOf(part).every((count) => count <= 1)
   const placesOf = (letter: string, text: string) => uniqueIn([...text].filter((other) => other === letter || !old.includes(other)))
-  const hasCrossed = (letter: string) => hasMoved(letter) && !hasPassed(letter, placesOf(letter, texts[0]), placesOf(letter, texts[1]))
+  const isOtherLine = (letter: string) => next === '' && hasPassed(letter, placesOf(letter, texts[0]), placesOf(letter, texts[1]))
+  const hasCrossed = (letter: string) => hasMoved(letter) && !isOtherLine(letter)
   // The user may have gone on editing the letters that have moved.
   const hasPartlyMoved = (letters: string[]) => letters.every(isUnique) && letters.some(hasCrossed)
   const { from, to, start, end } = trimHunk(old, next)
