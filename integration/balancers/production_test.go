@@ -189,7 +189,14 @@ func (c *guideCluster) newNode(i int, name string) *machine {
 // check follows the guide's last step, which must list some nodes.
 func (c *guideCluster) check(names ...string) {
 	c.t.Helper()
-	out := c.nodes[2].follow(guideSteps(c.t, "Three nodes")[3])
+	// The doctor exits with 1 on a warning. A slow machine or a node's crash may cause one, but the guide's settings may not.
+	doctor := regexp.MustCompile(`(?m)^weft doctor .*`)
+	out := c.nodes[2].follow(doctor.ReplaceAllString(guideSteps(c.t, "Three nodes")[3], "$0 || [ $$? = 1 ]"))
+	for _, check := range []string{"redis policy", "redis persistence", "redis memory", "nodes", "gossip port, UDP", "peer port", "descriptors"} {
+		if !strings.Contains(out, "ok       "+check) || strings.Contains(out, "warning  "+check) {
+			c.t.Errorf("the doctor does not approve of the %s:\n%s", check, out)
+		}
+	}
 	for _, name := range names {
 		if !strings.Contains(out, name) {
 			c.t.Errorf("the check does not list %s:\n%s", name, out)
