@@ -17,14 +17,14 @@ import (
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/cluster"
 	"github.com/weftsync/weft/internal/assembly"
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/roomhttp"
 	"github.com/weftsync/weft/room/webhook"
-	"github.com/weftsync/weft/store"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -33,13 +33,16 @@ func (c Config) assemble(ctx context.Context) (a assembly.Config, api roomhttp.C
 	if c.Authorize == nil {
 		return a, api, fieldError("Authorize", "is not set: it decides what a page may do, and authz.Insecure{}.Authorize lets everybody in")
 	}
+	if v := reflect.ValueOf(c.Storage); v.Kind() == reflect.Pointer && v.IsNil() {
+		return a, api, fieldError("Storage", "is a nil %T", c.Storage)
+	}
 	a = assembly.Defaults()
 	a.Logger = cmp.Or(c.Logger, slog.Default())
-	a.Spelling = spelling
+	kept := storage.Describe(c.Storage)
 	a.Metrics = prometheus.NewRegistry()
 	a.Version = version()
 	a.KeepContextValues = true
-	if err := errors.Join(c.addCluster(&a), c.addStorage(&a)); err != nil {
+	if err := errors.Join(c.addCluster(&a), c.addStorage(&a, kept)); err != nil {
 		return a, api, err
 	}
 	if c.NoLog {
@@ -50,7 +53,9 @@ func (c Config) assemble(ctx context.Context) (a assembly.Config, api roomhttp.C
 		c.Tune(&s)
 	}
 	s.applyTo(&a)
-	if err := errors.Join(validate(a), c.requireLog(a), c.addFiles(ctx, &a), c.addWebhooks(&a, s.Webhooks)); err != nil {
+	a.Env = driver.NewEnv(a.Name(), budget.New(budget.ProcessLimit(0)))
+	a.Env.Spelling = spelling
+	if err := errors.Join(validate(a), c.requireLog(a, kept), c.addFiles(ctx, &a, kept), c.addWebhooks(&a, s.Webhooks)); err != nil {
 		return a, api, err
 	}
 	if c.Rules != nil {
@@ -58,19 +63,14 @@ func (c Config) assemble(ctx context.Context) (a assembly.Config, api roomhttp.C
 			a.Logger.Warn("a part of the rules has no effect", "text", text)
 		}
 	}
-	a.LeftBehind = c.leftBehind()
+	a.LeftBehind = c.leftBehind(kept.Kind)
 	return a, s.API, nil
 }
 
 // leftBehind names the data folder whose rooms this server will not serve, if there is one.
-func (c Config) leftBehind() assembly.LeftBehind {
-	switch c.Storage.(type) {
-	case *store.File, *store.Memory:
+func (c Config) leftBehind(kind storage.Kind) assembly.LeftBehind {
+	if kind == storage.Folder || kind == storage.Memory || kind == storage.None && c.Redis == "" {
 		return assembly.LeftBehind{}
-	case nil:
-		if c.Redis == "" {
-			return assembly.LeftBehind{}
-		}
 	}
 	return assembly.LeftBehind{
 		Dir:     cmp.Or(c.DataDir, assembly.Defaults().DataDir),
@@ -102,7 +102,7 @@ func (c Config) addCluster(a *assembly.Config) (err error) {
 }
 
 // addStorage chooses where the rooms and the write-ahead log are.
-func (c Config) addStorage(a *assembly.Config) error {
+func (c Config) addStorage(a *assembly.Config, kept *storage.Description) error {
 	shared := c.Redis != ""
 	if c.Storage == nil {
 		if shared && c.DataDir != "" {
@@ -111,29 +111,26 @@ func (c Config) addStorage(a *assembly.Config) error {
 		a.DataDir, a.Rooms.WAL = cmp.Or(c.DataDir, a.DataDir), room.WALInStorage
 		return nil
 	}
-	if v := reflect.ValueOf(c.Storage); v.Kind() == reflect.Pointer && v.IsNil() {
-		return fieldError("Storage", "is a nil %T", c.Storage)
-	}
-	a.Storage, a.DataDir = c.Storage, c.DataDir
+	a.Storage, a.DataDir = kept, c.DataDir
 	if c.DataDir != "" {
 		a.Rooms.WAL = filepath.Join(c.DataDir, wal.BesideStorage)
 	}
-	switch s := c.Storage.(type) {
-	case *archive.Archive:
-		a.Storage, a.OpenArchive = nil, func(context.Context) (*archive.Archive, error) { return s, nil }
-		own := wal.StorageInfoOf(s).Segments
+	switch kept.Kind {
+	case storage.Shared:
+		a.OpenArchive = func(context.Context) (*archive.Archive, error) { return storage.As[*archive.Archive](kept), nil }
+		own := kept.Log().Segments
 		if _, inFolder := own.(*wal.Folder); inFolder || own != nil && c.DataDir == "" {
 			a.Rooms.WAL = room.WALInStorage
 		}
 		a.Rooms.SaveInterval = a.Cluster.ArchiveInterval
-	case *archive.Single:
+	case storage.Held:
 		return fieldError("Storage", "is an *archive.Single: pass the *archive.Archive itself, and Open becomes its writer")
-	case *store.File:
+	case storage.Folder:
 		if shared {
 			return fieldError("Storage", "is a data folder, which only one node can use: a cluster needs a database or an archive")
 		}
 		a.Rooms.WAL = room.WALInStorage
-	case *store.Memory:
+	case storage.Memory:
 		a.Rooms.WAL = ""
 	default:
 		if a.Rooms.WAL != "" && !c.NoLog { // as with an archive, the log's folder may be lost with its machine
@@ -144,10 +141,9 @@ func (c Config) addStorage(a *assembly.Config) error {
 }
 
 // requireLog refuses a single node whose storage has no place for the write-ahead log, unless the config names one.
-func (c Config) requireLog(a assembly.Config) error {
-	_, inMemory := c.Storage.(*store.Memory)
-	hasPlace := c.Storage == nil || c.DataDir != "" || a.Rooms.WAL != "" || wal.StorageInfoOf(c.Storage).Segments != nil
-	if hasPlace || c.NoLog || inMemory || a.Cluster.Redis != nil {
+func (c Config) requireLog(a assembly.Config, kept *storage.Description) error {
+	hasPlace := c.Storage == nil || c.DataDir != "" || a.Rooms.WAL != "" || kept.Log().Segments != nil
+	if hasPlace || c.NoLog || kept.Kind == storage.Memory || a.Cluster.Redis != nil {
 		return nil
 	}
 	return fieldError("DataDir", "is not set, and this Storage cannot keep the write-ahead log: "+
@@ -157,7 +153,6 @@ func (c Config) requireLog(a assembly.Config) error {
 // settings returns what Tune may change.
 func (c Config) settings(a assembly.Config) Settings {
 	s := Settings{Rooms: a.Rooms, Cluster: a.Cluster, Sockets: a.Sockets}
-	s.Rooms.Budget = budget.New(assembly.MemoryLimit(0))
 	s.Rooms.Rules, s.Cluster.Rules = c.Rules, c.Rules
 	s.Rooms.FilterPatch, s.Cluster.FilterPatch = c.FilterPatch, c.FilterPatch
 	s.Rooms.OnSessionJoined, s.Cluster.OnSessionJoined = c.OnSessionJoined, c.OnSessionJoined
@@ -176,7 +171,7 @@ func (c Config) settings(a assembly.Config) Settings {
 
 // applyTo copies the settings into a. A setting that several building blocks have is copied to all of them.
 func (s Settings) applyTo(a *assembly.Config) {
-	a.Rooms, a.Cluster, a.Sockets, a.Budget = s.Rooms, s.Cluster, s.Sockets, s.Rooms.Budget
+	a.Rooms, a.Cluster, a.Sockets = s.Rooms, s.Cluster, s.Sockets
 	a.Cluster.Limits = limitsOr(s.Cluster.Limits, s.Rooms.Limits)
 	if a.Cluster.Redis != nil {
 		a.Rooms.Limits = a.Cluster.Limits
@@ -216,14 +211,13 @@ func validate(a assembly.Config) error {
 	return a.Sockets.Validate()
 }
 
-func (c Config) addFiles(ctx context.Context, a *assembly.Config) error {
+func (c Config) addFiles(ctx context.Context, a *assembly.Config, kept *storage.Description) error {
 	if c.Files == nil && c.FileBackend == nil {
 		return nil
 	}
 	a.Files = cmp.Or(c.Files, new(files.Config))
 	shared := a.Cluster.Redis != nil
-	_, archived := c.Storage.(*archive.Archive)
-	hasPlace := archived || !shared && (c.Storage == nil || filestore.Of(c.Storage) != nil)
+	hasPlace := kept.Kind == storage.Shared || !shared && (c.Storage == nil || kept.Files != nil)
 	switch {
 	case c.FileBackend == nil && !hasPlace:
 		return fieldError("Files", "needs a FileBackend, or an *archive.Archive as the Storage: files are kept neither in Redis nor in an application's storage")

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/transient"
+	"github.com/weftsync/weft/internal/storage/transient"
 )
 
 // errorsAsRefusals turns the errors of an application's authorizer into refusals, unless they mean that it could not

@@ -20,9 +20,9 @@ import (
 
 	"github.com/weftsync/weft"
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
+	"github.com/weftsync/weft/internal/wire/canvas"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/wefttest"
 )

@@ -83,10 +83,9 @@ type Config struct {
 }
 
 // Settings are the configs of the building blocks, for [Config.Tune]. [Open] connects the blocks afterwards, so it ignores
-// their storage, host, authorizer, logger, journal and registerer.
+// their storage, host, authorizer, logger and registerer.
 type Settings struct {
-	// Rooms is for one node. Its Budget is the memory of the whole server: GOMEMLIMIT, or else three quarters of the
-	// container's or the machine's. Its Limits, IdleTimeout, NoticeInterval and SavesAtOnce also hold where Cluster leaves
+	// Rooms is for one node. Its Limits, IdleTimeout, NoticeInterval and SavesAtOnce also hold where Cluster leaves
 	// them zero. With an archive or an application's storage, one node's SavesAtOnce defaults to 32. If it is set, it also
 	// limits the saves of Flush and Close.
 	Rooms    room.Config

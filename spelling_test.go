@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
 )
 
-const termsFile = "internal/setting/setting.go"
+const termsFile = "internal/text/setting/setting.go"
 
 func TestNoLibraryMessageNamesAFlag(t *testing.T) {
 	const sources = `{{if and .Module .Module.Main}}{{range .GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}`
@@ -41,7 +41,7 @@ func TestNoLibraryMessageNamesAFlag(t *testing.T) {
 			text, _ := strconv.Unquote(literal.Value)
 			for _, name := range flag.FindAllString(text, -1) {
 				if !allowed.MatchString(name) {
-					t.Errorf("%s names %s: name a term of internal/setting instead", path, name)
+					t.Errorf("%s names %s: name a term of internal/text/setting instead", path, name)
 				}
 			}
 		}

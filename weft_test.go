@@ -22,10 +22,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/weftsync/weft"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/redistest"
+	"github.com/weftsync/weft/internal/wire/canvas"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/rulesfile"

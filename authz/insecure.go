@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/weftsync/weft/internal/jsonid"
-	"github.com/weftsync/weft/internal/rolename"
+	"github.com/weftsync/weft/internal/text/jsonvalue"
+	"github.com/weftsync/weft/internal/text/naming"
 	"github.com/weftsync/weft/room"
 )
 
@@ -41,7 +41,7 @@ func unverifiedGrant(token string) room.Grant {
 	if !isJWT || err != nil || json.Unmarshal(text, &claims) != nil || claims == nil {
 		return room.Grant{}
 	}
-	subject, _ := jsonid.Text(claims.Sub)
-	role, roles := rolename.InJSON(claims.Role)
+	subject, _ := jsonvalue.IDText(claims.Sub)
+	role, roles := naming.RoleInJSON(claims.Role)
 	return room.Grant{Subject: subject, Role: role, Roles: roles, Claims: text}
 }

@@ -10,13 +10,16 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
 
-func withBudget(b *budget.Budget) func(*Config) { return func(c *Config) { c.Budget = b } }
+func withBudget(b *budget.Budget) func(*Config) {
+	return func(c *Config) { *c = driver.Within(driver.NewEnv(c.NodeName, b), *c) }
+}
 
 // remoteRoom starts two nodes with a memory limit each. It returns one of them, a room that the other
 // owns, and the owner's budget.

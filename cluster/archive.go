@@ -16,13 +16,13 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/memory/cost"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -30,14 +30,14 @@ import (
 // attach makes sure that the archive and Redis belong together, and marks the archive as in use.
 func (n *Node) attach(ctx context.Context) error {
 	c := &n.config
-	if err := archiver.Admit(ctx, &nodeenv.Env{Log: c.Logger, Spelling: c.Spelling, Clients: n.clients, Keys: schema.Keys{Prefix: c.Prefix}}, c.archive); err != nil {
+	if err := archiver.Admit(ctx, &nodeenv.Env{Env: c.env, Log: c.Logger, Clients: n.clients, Keys: schema.Keys{Prefix: c.Prefix}}, c.archive); err != nil {
 		return redishealth.ExplainAt(ctx, c.Redis, err)
 	}
 	leads := func() bool {
 		i := n.current.Load()
 		return i != nil && i.ownership.Owns(0)
 	}
-	claim := writebehind.Claim{Node: c.NodeName, ClusterID: c.ClusterID, Spelling: c.Spelling}
+	claim := writebehind.Claim{Node: c.NodeName, ClusterID: c.ClusterID, Spelling: c.env.Spelling}
 	hold, err := archiver.Acquire(ctx, c.archive, n.clients.Control, schema.Keys{Prefix: c.Prefix}, claim, leads)
 	if errors.Is(err, archive.ErrUnfit) {
 		return &localError{err}

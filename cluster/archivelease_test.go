@@ -13,8 +13,9 @@ import (
 	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store/archive"
@@ -28,7 +29,7 @@ func TestASecondWriterIsRefused(t *testing.T) {
 
 	other := clustertest.Dial(t, clustertest.StartRealRedis(t))
 	take := func() (archiver.Lease, error) {
-		return archiver.Acquire(ctx, archiver.StoreOf(s.direct, slog.Default()), other, backendKeys, writebehind.Claim{Node: "staging", ClusterID: production.config.ClusterID}, func() bool { return false })
+		return archiver.Acquire(ctx, archiver.StoreOf(storage.Describe(s.direct), slog.Default()), other, backendKeys, writebehind.Claim{Node: "staging", ClusterID: production.config.ClusterID}, func() bool { return false })
 	}
 	_, cluster := take()
 	_, single := s.direct.Single(ctx, archive.SingleConfig{})

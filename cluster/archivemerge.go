@@ -15,6 +15,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -27,7 +28,7 @@ func (n *Node) reconcileArchive(ctx context.Context, onWait func(error)) error {
 	if c.archive == nil {
 		return nil
 	}
-	if foreign, err := archiver.HasForeignRooms(ctx, n.clients.Control, keys, c.archive, c.Spelling); err != nil || !foreign {
+	if foreign, err := archiver.HasForeignRooms(ctx, n.clients.Control, keys, c.archive, c.env.Spelling); err != nil || !foreign {
 		return err
 	}
 	if used, err := archiver.Used(ctx, n.clients.Control, keys); err != nil || !used {
@@ -39,6 +40,8 @@ func (n *Node) reconcileArchive(ctx context.Context, onWait func(error)) error {
 	// This incarnation has no archive, so it writes nothing there. It has no clients either.
 	merger := &Node{config: *c, clients: n.clients, outlines: newOutlines()}
 	merger.config.Storage, merger.config.archive, merger.config.NodeName = nil, nil, c.NodeName+"-merging"
+	merger.config.storage = storage.Describe(nil)
+	merger.plain = merger.Driver()
 	i, err := startIncarnation(ctx, &merger.config, n.clients, &merger.stats, driver.NodeActive, onWait)
 	if errors.Is(err, ErrUnfit) {
 		return nil // another node has finished meanwhile, or the next incarnation is refused too

@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -47,5 +48,5 @@ func ReplaceArchive(ctx context.Context, o *redis.UniversalOptions, prefix, lost
 	}
 	client := redisx.NewClient(o, redisx.ClientControl, &redisx.OpenConns{})
 	defer client.Close() //nolint:errcheck // nothing is pending
-	return archiver.Replace(ctx, client, schema.Keys{Prefix: cmp.Or(prefix, schema.DefaultPrefix)}, archiver.StoreOf(with, slog.Default()))
+	return archiver.Replace(ctx, client, schema.Keys{Prefix: cmp.Or(prefix, schema.DefaultPrefix)}, archiver.StoreOf(storage.Describe(with), slog.Default()))
 }

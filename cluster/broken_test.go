@@ -25,7 +25,7 @@ func TestBrokenRoomRecoversAfterLogTrim(t *testing.T) {
 	saves := blockCommands(func(cmd redis.Cmder) bool {
 		const loadKeys = 3
 		args := cmd.Args()
-		return len(args) > 2 && args[2] != loadKeys && slices.Contains(args, any(k.Partition(p, "r:room")))
+		return strings.HasPrefix(cmd.Name(), "eval") && args[2] != loadKeys && slices.Contains(args, any(k.Partition(p, "r:room")))
 	})
 	var broken sync.Once
 	n := startNode(t, r.Addr, func(c *Config) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
 )
 
@@ -14,7 +14,8 @@ func TestClusterRoomsCountAgainstBudget(t *testing.T) {
 	t.Parallel()
 	b := budget.New(1 << 30)
 	n := startNode(t, clustertest.StartRealRedis(t), func(c *Config) {
-		c.Budget, c.SaveInterval, c.RoomIdleTimeout = b, 50*time.Millisecond, 50*time.Millisecond
+		withBudget(b)(c)
+		c.SaveInterval, c.RoomIdleTimeout = 50*time.Millisecond, 50*time.Millisecond
 	})
 	v := visit(t, n, "r", "c")
 	v.drawn(strings.Repeat("x", 100_000))

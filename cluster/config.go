@@ -13,13 +13,9 @@ import (
 	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/redisx"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/internal/span"
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
 )
@@ -30,7 +26,8 @@ const defaultPrefix = "weft:"
 const MinRedisConnections = redisx.MinConns
 
 // Config configures a node of a cluster. Only Redis is required. All nodes of a cluster must agree
-// on Redis, Prefix, LeaseTTL and the first of GossipKeys.
+// on Redis, Prefix, LeaseTTL and the first of GossipKeys. The node keeps to GOMEMLIMIT, or else to three
+// quarters of the container's or the machine's memory.
 type Config struct {
 	// Redis is where rooms are stored; see [ParseRedisURL]. Only the options for locating Redis and
 	// authenticating are used. Its CredentialsProvider, if set, supplies the user and password for
@@ -121,9 +118,6 @@ type Config struct {
 	Rebalance bool
 	// Limits bounds what a room holds.
 	Limits room.Limits
-	// Budget is the process's memory budget, which large diffs and the fetches of large messages
-	// wait for. Nil means no limit.
-	Budget *budget.Budget
 
 	// MaxSessionBytes is how much data from one session may be waiting for Redis and the room's
 	// owner before the node stops reading its socket. Default 1 MiB.
@@ -168,26 +162,17 @@ type Config struct {
 	// waits. Calls are made one at a time, from Join's goroutine.
 	OnWait func(error)
 
-	// Journal records notable events for [Node.Events]. Other event sources, such as a
-	// [wsconn.Server], share the same journal. If nil, the node creates its own.
-	//
-	// [wsconn.Server]: https://pkg.go.dev/github.com/weftsync/weft/wsconn#Server
-	Journal *journal.Journal
 	// Logger receives messages for operators. Nil disables logging.
 	Logger *slog.Logger
-	// Spelling is set by weft.Open, so that messages name its fields. Otherwise they name flags.
-	Spelling setting.Spelling
 	// Registerer registers the weft_cluster_… metrics. Nil disables metrics.
 	Registerer prometheus.Registerer
-	// Spans, if set, records the timing of this node's part in each edit.
-	Spans span.Recorder
 
-	separateFiles // for a Storage that cannot keep files
-
+	given
+	env          *driver.Env
+	storage      *storage.Description
 	archive      archiver.Store      // for Storage
 	archiveLease archiver.Lease      // set once the node has attached
 	keyring      *memberlist.Keyring // built from GossipKeys; nil if the gossip is unencrypted
-	tracer       *trace.Tracer       // one per node
 	escaped      bool                // room ids with braces are escaped in keys; found out when joining
 	// rejoinInterval is how often to search for lost nodes, for tests.
 	rejoinInterval time.Duration
@@ -209,7 +194,10 @@ type Config struct {
 	applyTimeoutSeconds int
 }
 
-type separateFiles = filestore.Holder
+type (
+	given = driver.Given
+	plain = driver.Plain
+)
 
 func (c Config) withDefaults() (Config, error) {
 	if c.NodeName == "" {
@@ -240,12 +228,9 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	if c.archive = archiver.StoreOf(c.Storage, c.Logger); c.archive != nil {
+	c.env, c.storage = driver.EnvOf(c.given, c.NodeName), storage.Describe(c.Storage)
+	if c.archive = archiver.StoreOf(c.storage, c.Logger); c.archive != nil {
 		c.RoomIdleTimeout = min(c.RoomIdleTimeout, c.ColdAfter)
-	}
-	c.tracer = new(trace.Tracer)
-	if c.Journal == nil {
-		c.Journal = journal.New(c.NodeName)
 	}
 	return c, nil
 }

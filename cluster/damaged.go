@@ -11,6 +11,7 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room"
 )
 
@@ -59,17 +60,14 @@ func (i *incarnation) recheck(ctx context.Context, id string) {
 	}
 }
 
-// salvager is a node's [driver.Salvager].
-type salvager struct{ *Node }
-
-// Salvage makes a damaged room fit to be replaced. Its owner does the rest at the room's next load.
-func (s salvager) Salvage(ctx context.Context, id string) error {
-	if archive, ok := s.config.archive.(driver.Salvager); ok {
+// salvage makes a damaged room fit to be replaced. Its owner does the rest at the room's next load.
+func (n *Node) salvage(ctx context.Context, id string) error {
+	if archive := n.config.storage; archive.Kind == storage.Shared {
 		if err := archive.Salvage(ctx, id); err != nil {
 			return err
 		}
 	}
-	damaged := s.current.Load().damaged
+	damaged := n.current.Load().damaged
 	if !damaged.Has(ctx, id) {
 		return nil
 	}

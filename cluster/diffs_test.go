@@ -8,9 +8,47 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
+
+// A room's owner compresses the board for a socket that takes it so, also if that is on another node.
+func TestDiffReachesADeflatingSocketCompressed(t *testing.T) {
+	t.Parallel()
+	owner, edge, name := pair(t, clustertest.StartRealRedis(t), nil, nil)
+	writer := visit(t, owner, name, "w")
+	writer.sendLargeEdit("much", 1<<20)
+	writer.awaitFrame(`"ack","messageId":"much"`)
+	for _, n := range []*Node{owner, edge} {
+		var texts []string
+		for _, mark := range []string{"", driver.DeflatingMark} {
+			socket := diffSocket(make(chan wire.Frame, 1))
+			s, err := n.Connect(t.Context(), name, room.ConnectOptions{ID: driver.NewSessionID() + mark, Socket: socket, Client: "v", Grant: room.Grant{Permission: room.ReadOnly}})
+			check(t, err)
+			s.Receive([]byte(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`))
+			diff := poll.Receive(t, "the diff", socket)
+			if texts = append(texts, string(diff.Text())); wire.IsDeflated(wire.AsSent(diff)) != (mark != "") {
+				t.Errorf("a session with the mark %q has got %d bytes", mark, len(wire.AsSent(diff)))
+			}
+			s.Leave()
+		}
+		if texts[0] != texts[1] {
+			t.Errorf("the diffs differ:\n%.200s\n%.200s", texts[0], texts[1])
+		}
+	}
+}
+
+// diffSocket passes on the long frames.
+type diffSocket chan wire.Frame
+
+func (diffSocket) Close(wire.Close) {}
+func (s diffSocket) Send(f wire.Frame) {
+	if f.Len() > 1<<19 {
+		s <- f
+	}
+}
 
 // Joining a large room through a node other than its owner puts no load on Redis and does not block
 // neighbouring rooms.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 )
 
 // All nodes write their events to one Redis stream, so any node can report the events of all,
@@ -18,6 +18,8 @@ import (
 
 const (
 	journalInterval = time.Second
+	// trimTimeout lets a busy node read the whole stream. If trims keep failing, the oldest events go, whatever their kind.
+	trimTimeout = 5 * time.Second
 	// eventBatchSize is how many events are read or written at a time.
 	eventBatchSize = 1000
 	// maxEvents bounds the stream even if it is never trimmed by kind.
@@ -28,7 +30,7 @@ const (
 func (n *Node) journalLoop(ctx context.Context) {
 	var waiting []journal.Entry
 	for flow.Every(ctx, journalInterval, nil) {
-		waiting = n.writeEvents(ctx, append(waiting, n.config.Journal.Take(false)...))
+		waiting = n.writeEvents(ctx, append(waiting, n.config.env.Journal.Take(false)...))
 	}
 	if len(waiting) > 0 {
 		n.writeEvents(context.WithoutCancel(ctx), waiting)
@@ -41,7 +43,7 @@ func (n *Node) writeEvents(ctx context.Context, events []journal.Entry) (left []
 	if len(events) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	writing, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	some := events[:min(len(events), eventBatchSize)]
 	key, pipe := n.current.Load().Keys.Events(), n.clients.Control.Pipeline()
@@ -50,10 +52,10 @@ func (n *Node) writeEvents(ctx context.Context, events []journal.Entry) (left []
 		if err != nil {
 			panic(err) // only strings and numbers
 		}
-		pipe.XAdd(ctx, &redis.XAddArgs{Stream: key, MaxLen: maxEvents, Approx: true, Values: []any{"e", text}})
+		pipe.XAdd(writing, &redis.XAddArgs{Stream: key, MaxLen: maxEvents, Approx: true, Values: []any{"e", text}})
 	}
-	length := pipe.XLen(ctx, key)
-	if _, err := pipe.Exec(ctx); err != nil {
+	length := pipe.XLen(writing, key)
+	if _, err := pipe.Exec(writing); err != nil {
 		return events[max(0, len(events)-eventBatchSize):]
 	}
 	if length.Val() > journal.Most {
@@ -65,6 +67,8 @@ func (n *Node) writeEvents(ctx context.Context, events []journal.Entry) (left []
 // trimEvents removes the expendable events. Nodes that trim at once choose the same ones. After a failure, the next write
 // tries again.
 func (n *Node) trimEvents(ctx context.Context, key string) {
+	ctx, cancel := context.WithTimeout(ctx, trimTimeout)
+	defer cancel()
 	entries, err := n.clients.Control.XRange(ctx, key, "-", "+").Result()
 	if err == nil && len(entries) > journal.Most {
 		n.clients.Control.XDel(ctx, key, journal.Expendable(eventsOf(entries))...)

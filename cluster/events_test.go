@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -20,7 +20,7 @@ func TestEveryNodeReportsEvents(t *testing.T) {
 		return err == nil && has(events, "a", journal.Ownership, "claimed while unowned", "")
 	})
 	left := b.current.Load().ID
-	b.config.Journal.Note(journal.Entry{Kind: journal.Refused, Cause: "banned", Count: 3})
+	b.config.env.Journal.Note(journal.Entry{Kind: journal.Refused, Cause: "banned", Count: 3})
 	if err := b.Leave(t.Context(), protocol.CloseRestart); err != nil {
 		t.Fatal(err)
 	}
@@ -58,10 +58,12 @@ func has(events []journal.Entry, node string, kind journal.Kind, cause, subject 
 func TestRefusalsDoNotDisplaceEventsOfNodes(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t)
-	events := []journal.Entry{{Kind: journal.Node, Cause: "died", Subject: "c.1", Node: "a"}}
-	events = append(events, slices.Repeat([]journal.Entry{{Kind: journal.Refused, Cause: "banned"}}, 3*journal.Most)...)
-	for len(events) > 0 {
-		events = a.writeEvents(t.Context(), events)
+	death := []journal.Entry{{Kind: journal.Node, Cause: "died", Subject: "c.1", Node: "a"}}
+	refusals := slices.Repeat([]journal.Entry{{Kind: journal.Refused, Cause: "banned"}}, 3*journal.Most)
+	for _, events := range [][]journal.Entry{death, refusals} {
+		for len(events) > 0 {
+			events = a.writeEvents(t.Context(), events)
+		}
 	}
 	oldest, err := a.Events(t.Context(), "")
 	if err != nil || !has(oldest, "a", journal.Node, "died", "c.1") {

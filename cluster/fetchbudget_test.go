@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
 )
 
@@ -18,7 +18,7 @@ func TestLargeMessagesAreFetchedWithinTheBudget(t *testing.T) {
 	b, end := budget.New(4*share), make(chan struct{})
 	release := sync.OnceFunc(func() { close(end) })
 	n := startNode(t, clustertest.StartRollbackRedis(t).Addr, func(c *Config) {
-		c.Budget = b
+		withBudget(b)(c)
 		c.beforeApply = func(e engine.Event) {
 			if isBomb(e) {
 				<-end

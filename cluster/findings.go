@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 // trouble is a sentence about a problem, with what users notice of it.

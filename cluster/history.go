@@ -19,8 +19,7 @@ func (n *Node) History() (*history.History, error) {
 
 func (n *Node) newHistory() *history.History {
 	c := &n.config
-	record, ok := c.Storage.(history.Record)
-	if !ok {
+	if c.storage.History == nil || c.storage.Archive != nil { // an archive's writer is for one node
 		return nil
 	}
 	archive := func(ctx context.Context, id string) error {
@@ -30,7 +29,7 @@ func (n *Node) newHistory() *history.History {
 		}
 		return err
 	}
-	return history.New(history.Config{Record: record, Rooms: n.Driver(), Archive: archive, Budget: c.Budget, MaxDocumentBytes: c.Limits.MaxDocumentBytes})
+	return history.New(c.storage.History, n.Driver(), archive, c.Limits.MaxDocumentBytes)
 }
 
 // archiveNow makes a room's owner write it to the archive, and waits for that.

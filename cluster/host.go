@@ -13,11 +13,12 @@ import (
 	"github.com/weftsync/weft/cluster/internal/edge"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/memory/cost"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/room"
 )
 
@@ -31,22 +32,20 @@ const largeRequestBytes = 16 << 10
 
 // Driver implements [room.Host].
 func (n *Node) Driver() driver.Host {
+	c := &n.config
 	return driver.Host{
-		Ask: n.request, Reserve: n.reserve, Resident: n.resident, Limits: n.config.Limits.Limits, Storage: n.config.archive, Salvager: salvager{n}, Rules: n.config.Rules, Journal: n.config.Journal,
-		Files: n.files(), Archive: n.archiveNow, Load: &n.stats.load, Memory: &n.stats.memory, EvictIdle: n.stats.memory.NoteShortage,
-		Requests: &n.requests, Peers: peers{n}, Findings: n.findings, Node: n, Cluster: n,
+		Env: c.env, Ask: n.request, Reserve: n.reserve, Resident: n.resident, Limits: c.Limits.Limits, Rules: c.Rules,
+		Salvage: n.salvage, HasSpace: c.storage.HasSpace, Files: n.files(), Archive: n.archiveNow,
+		EvictIdle: c.env.Memory.NoteShortage, Peers: peers{n}, Findings: n.findings, Node: n, Cluster: n,
 	}
 }
 
 // files returns the files in the archive or in a backend of their own, or nil. Other storages are not made for several nodes.
 func (n *Node) files() *filestore.Store {
-	if files := filestore.Of(n.config.separateFiles); files != nil {
-		return files
+	if own := n.config.storage.Files; own != nil && own.InArchive() && n.config.env.SeparateFiles == nil {
+		return own
 	}
-	if files := filestore.Of(n.config.Storage); files != nil && files.InArchive() {
-		return files
-	}
-	return nil
+	return n.config.env.SeparateFiles
 }
 
 // request sends a request to a room.
@@ -84,7 +83,9 @@ func sendRequest(ctx context.Context, via func() *edge.Edge, id string, q *reque
 	it.Urgent = (!q.Kind.Adds() || isErasure(ctx)) && q.Kind != request.AskRecover && it.Size() < largeRequestBytes
 	again := q.Kind.Reads() && q.Kind != request.AskSay || request.Moderates(q) || q.Key != "" || q.DryRun
 	for sent := false; ; {
+		resume := budget.Rest(ctx)
 		r, err := via().Query(ctx, it, q.Kind == request.AskRead)
+		resume()
 		switch {
 		case errors.Is(err, ErrNoAnswer) && again:
 			sent = true
@@ -204,21 +205,6 @@ func (n *Node) Write(ctx context.Context, id string, w room.Write) (timestamp in
 	return n.Driver().Write(ctx, id, request.Write(w))
 }
 
-// Say implements [room.Host].
-func (n *Node) Say(ctx context.Context, id string, event json.RawMessage) error {
-	return n.Driver().Say(ctx, id, event)
-}
-
-// Create implements [room.Host].
-func (n *Node) Create(ctx context.Context, id string, s *room.Snapshot) (room.Info, error) {
-	return n.Driver().Create(ctx, id, s)
-}
-
-// Delete implements [room.Host].
-func (n *Node) Delete(ctx context.Context, id string, closedFor time.Duration) error {
-	return n.Driver().Delete(ctx, id, closedFor)
-}
-
 // CreateGuarded implements [room.Host].
 func (n *Node) CreateGuarded(ctx context.Context, id string, s *room.Snapshot, g room.Guard) (room.Info, error) {
 	return n.Driver().CreateGuarded(ctx, id, s, request.Guard(g))
@@ -227,26 +213,6 @@ func (n *Node) CreateGuarded(ctx context.Context, id string, s *room.Snapshot, g
 // DeleteGuarded implements [room.Host].
 func (n *Node) DeleteGuarded(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
 	return n.Driver().DeleteGuarded(ctx, id, closedFor, request.Guard(g))
-}
-
-// Ban implements [room.Host].
-func (n *Node) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
-	return n.Driver().Ban(ctx, id, client, d, reason)
-}
-
-// Moderate implements [room.Moderator].
-func (n *Node) Moderate(ctx context.Context, id string, m room.Measure, d time.Duration) error {
-	return n.Driver().Moderate(ctx, id, m, d)
-}
-
-// Measures implements [room.Moderator].
-func (n *Node) Measures(ctx context.Context, id string) ([]room.Measure, error) {
-	return n.Driver().Measures(ctx, id)
-}
-
-// Bans implements [room.Host].
-func (n *Node) Bans(ctx context.Context, id string) ([]room.Ban, error) {
-	return n.Driver().Bans(ctx, id)
 }
 
 // Flush implements [room.Host]. Everything acknowledged is already in Redis. With a [Config.Storage], Flush also waits

@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/search"
+	"github.com/weftsync/weft/internal/driver/search"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room/roomhttp"
 )

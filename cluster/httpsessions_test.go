@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/internal/apiv1"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/roomhttp"
 )

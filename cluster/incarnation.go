@@ -24,7 +24,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -67,15 +67,12 @@ func newIncarnationID(name string) string {
 // that it belongs to this cluster, and reports to onWait until it has.
 func startIncarnation(ctx context.Context, c *Config, clients redisx.Clients, s *stats, requested driver.NodeState, onWait func(error)) (_ *incarnation, err error) {
 	i := &incarnation{
-		Env:    nodeenv.Env{ID: newIncarnationID(c.NodeName), Start: time.Now(), Keys: schema.Keys{Prefix: c.Prefix}, Clients: clients, Spans: c.Spans, Ended: make(chan error, 1)},
+		Env:    nodeenv.Env{Env: c.env, ID: newIncarnationID(c.NodeName), Start: time.Now(), Keys: schema.Keys{Prefix: c.Prefix}, Clients: clients, Ended: make(chan error, 1)},
 		config: c, stats: s,
 	}
 	i.Log = c.Logger.With("node", i.ID)
-	i.Spelling = c.Spelling
 	i.Ctx, i.cancel = context.WithCancel(context.Background())
 	i.Outages = redishealth.NewOutageLog(i.Log)
-	i.Load = &s.load
-	i.CPU = flow.NewCPU(flow.HalfOfProcessors())
 	i.store = checkpoint.New(checkpoint.Config{Client: i.Storing, Prefix: c.Prefix, Escaped: c.escaped, CPU: i.CPU})
 	i.damaged = checkpoint.NewDamaged(i.store, replog.PartitionOf)
 	i.edge = newEdge(i)
@@ -115,7 +112,7 @@ func startIncarnation(ctx context.Context, c *Config, clients redisx.Clients, s 
 			return nil, err
 		}
 	}
-	if onWait != nil && i.archiver != nil && !archiver.IsUnreadable(c.archive) { // Redis may have rolled back while no node ran
+	if onWait != nil && i.archiver != nil && c.storage.Kind != storage.Unreadable { // Redis may have rolled back while no node ran
 		if err := i.archiver.MergeMemos(ctx); err != nil {
 			return nil, fmt.Errorf("read the revocations from the archive: %w", err)
 		}

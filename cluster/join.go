@@ -19,8 +19,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/observe/journal"
+	"github.com/weftsync/weft/internal/text/setting"
 )
 
 // Join checks Redis, joins the cluster, and returns once the node is a member. ctx applies only to
@@ -44,7 +44,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 		return nil, err
 	}
 	if c.keyring == nil && !c.GossipInsecure && !c.gossipIsLocal() {
-		c.Logger.Warn(c.Spelling.Sprintf("THE GOSSIP HAS NO KEY: anyone who can reach its port can disrupt this cluster; set the same %s on all nodes, or %s if nobody else can reach it%s",
+		c.Logger.Warn(c.env.Spelling.Sprintf("THE GOSSIP HAS NO KEY: anyone who can reach its port can disrupt this cluster; set the same %s on all nodes, or %s if nobody else can reach it%s",
 			setting.GossipKey, setting.GossipInsecure, setting.GossipFieldsHint), "listen", c.GossipListen)
 	}
 	w := joinRetrier{onWait: c.OnWait, log: c.Logger}
@@ -53,7 +53,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{config: c, clients: clients, outlines: newOutlines(), stateRequests: make(chan struct{}, 1)}
-	n.history = n.newHistory()
+	n.plain, n.history = n.Driver(), n.newHistory()
 	if c.Registerer != nil {
 		n.initHistograms()
 	}
@@ -93,7 +93,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	n.tasks.Go(n.stateLoop)
 	n.publishTraces(n.ctx, nil) // before any frame arrives
 	n.report(n.ctx, &n.tasks)
-	c.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "joined", Subject: i.ID})
+	c.env.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "joined", Subject: i.ID})
 	return n, nil
 }
 
@@ -144,7 +144,7 @@ func (n *Node) prepareRedis(ctx context.Context, progress func(error)) (err erro
 		err = redishealth.Agree(ctx, n.clients.Control, c.Prefix, ring.Parameters(format.Newest))
 	}
 	if err == nil {
-		err = redishealth.Identify(ctx, n.clients.Control, c.Prefix, c.ClusterID, c.Spelling)
+		err = redishealth.Identify(ctx, n.clients.Control, c.Prefix, c.ClusterID, c.env.Spelling)
 	}
 	return redishealth.ExplainAt(ctx, c.Redis, err)
 }
@@ -159,7 +159,7 @@ func (n *Node) checkDurability(ctx context.Context) error {
 	if err != nil || !isNew {
 		return err
 	}
-	return redishealth.RefuseVolatile(ctx, n.clients.Control, c.Spelling)
+	return redishealth.RefuseVolatile(ctx, n.clients.Control, c.env.Spelling)
 }
 
 // localError is a local error, such as a port in use, that retrying will not fix.

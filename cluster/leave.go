@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -31,18 +31,18 @@ func (n *Node) Leave(ctx context.Context, c protocol.Close) error {
 		return nil
 	}
 	n.left = true
-	n.requests.Stop()
+	n.config.env.Requests.Stop()
 	n.cancel()
 	n.tasks.Wait()
 	i := n.current.Load()
 	reporting, stopReporting := context.WithCancel(context.Background()) // the event streams go on while the node drains
 	var reporters sync.WaitGroup
 	n.report(reporting, &reporters)
-	last, err := i.leave(ctx, c, &n.requests)
+	last, err := i.leave(ctx, c, &n.config.env.Requests)
 	stopReporting()
 	reporters.Wait()
-	n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "left", Subject: i.ID})
-	n.writeEvents(ctx, n.config.Journal.Take(true))
+	n.config.env.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "left", Subject: i.ID})
+	n.writeEvents(ctx, n.config.env.Journal.Take(true))
 	return errors.Join(err, n.close(ctx, last && err == nil))
 }
 
@@ -80,7 +80,7 @@ func (i *incarnation) leave(ctx context.Context, c protocol.Close, requests *dri
 	if err == nil { // it has partitions if it is alone, or has served requests as a last resort
 		err = i.ownership.Drain(withRedis)
 	}
-	if i.archiver != nil && !archiver.IsUnreadable(i.config.archive) {
+	if i.archiver != nil && i.config.storage.Kind != storage.Unreadable {
 		if last = !i.otherNodeRemains(); last && err == nil {
 			err = i.finishArchiving(withRedis)
 		}

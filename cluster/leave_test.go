@@ -21,7 +21,7 @@ func leaveBeforeARequestEnds(t *testing.T, a, b *Node) (rooms []string, finish f
 		_, err := a.Create(t.Context(), id, notes(t, "old", 1))
 		check(t, err)
 	}
-	done, _ := a.requests.Begin()
+	done, _ := a.config.env.Requests.Begin()
 	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	var leaving sync.WaitGroup
 	var err error

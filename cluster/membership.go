@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
 )
 
 // membershipPollInterval is how often awaitMembership polls the leases.
@@ -39,7 +39,7 @@ func (i *incarnation) awaitMembership(ctx context.Context, onWait func(error)) e
 		if known {
 			return nil
 		}
-		unknown := &unknownNodesError{slices.Sorted(maps.Keys(leases)), i.config.Prefix, i.config.Spelling}
+		unknown := &unknownNodesError{slices.Sorted(maps.Keys(leases)), i.config.Prefix, i.config.env.Spelling}
 		if time.Since(began) > i.config.LeaseTTL {
 			onWait(unknown)
 		}

@@ -17,22 +17,21 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // Node is one process of a cluster. It replaces a [room.Manager]: a socket handler connects
-// sessions to it no matter which node owns their rooms. Create one with [Join]. It is safe for
-// concurrent use.
+// sessions to it no matter which node owns their rooms. Create one with [Join]. It has all methods of
+// [room.Host], and is safe for concurrent use.
 type Node struct {
+	plain
 	history *history.History // nil without an archive
 	config  Config
 	clients redisx.Clients
 	stats   stats
-
-	requests driver.Requests
 
 	current atomic.Pointer[incarnation]
 	ctx     context.Context // ends when the node leaves
@@ -75,7 +74,7 @@ func (n *Node) incarnationLoop() {
 			}
 		}
 		n.stats.rejoins.Add(1)
-		n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "rejoined", Subject: i.ID})
+		n.config.env.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "rejoined", Subject: i.ID})
 		i.abandon()
 		var said time.Time
 		wait := flow.Backoff{First: 50 * time.Millisecond, Max: 2 * time.Second}
@@ -158,7 +157,7 @@ func (n *Node) SetMetadata(ctx context.Context, roomID, session string, metadata
 
 // Disconnect removes a session on any node and closes its socket. Otherwise it behaves like
 // [Node.SetPermission].
-// The client reconnects at once; to keep it out, use [Node.Ban].
+// The client reconnects at once; to keep it out, use [room.Host]'s Ban.
 func (n *Node) Disconnect(ctx context.Context, roomID, session string, c protocol.Close) error {
 	return n.change(ctx, replog.Item{Kind: replog.ItemDisconnect, Room: roomID, Session: session, Close: driver.Kick(c)})
 }

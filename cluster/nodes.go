@@ -16,7 +16,7 @@ func (i *incarnation) about() gossip.About {
 }
 
 // isScarce reports whether edges should request admission before they make this node load a room.
-func (i *incarnation) isScarce() bool { return i.config.Budget.Excess() > 0 }
+func (i *incarnation) isScarce() bool { return i.config.env.Memory.Excess() > 0 }
 
 // countAnnouncer gossips a node's room and partition counts when they change significantly, whether it has keys, whether
 // its memory is scarce, and how much space it waits for in Redis.

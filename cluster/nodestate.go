@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 )
 
 // An operator requests a state for a node through Redis, from any other node. The node polls the
@@ -115,7 +115,7 @@ func (n *Node) stateLoop() {
 			h.end()
 			h = newStateChange(n.ctx, i, requested)
 			i.Log.Info("the node's state was set to " + string(requested))
-			n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "state set to " + string(requested), Subject: i.ID})
+			n.config.env.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "state set to " + string(requested), Subject: i.ID})
 		}
 		h.announce()
 		if !flow.Every(n.ctx, statePollInterval, n.stateRequests) {

@@ -8,7 +8,6 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/weftsync/weft/cluster/internal/redisx"
-	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
 )
 
@@ -56,7 +55,7 @@ func (n *Node) outlineOf(ctx context.Context, id string, checkedAt time.Time) (*
 }
 
 func (n *Node) readOutline(ctx context.Context, id string) (timestamp int64, extras []byte, err error) {
-	if files := filestore.Of(n.config.Storage); files != nil && files.Outline != nil {
+	if files := n.config.storage.Files; files != nil && files.Outline != nil {
 		return files.Outline(ctx, id)
 	}
 	s, err := n.fetchCold(ctx, id) // an application's storage has only whole documents

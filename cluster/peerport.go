@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"github.com/weftsync/weft/cluster/internal/peer"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
 )
 
 const defaultPeerPort = "7947"
@@ -33,7 +33,7 @@ func (c Config) listenForPeers(listen func(address string) (*peer.DeathWatch, er
 	}
 	watch, err := listen(":0")
 	if err == nil {
-		c.Logger.Warn(c.Spelling.Sprintf("the default peer port %s is taken, so this node uses a free one; set %s if a firewall needs a fixed port", defaultPeerPort, setting.PeerListen),
+		c.Logger.Warn(c.env.Spelling.Sprintf("the default peer port %s is taken, so this node uses a free one; set %s if a firewall needs a fixed port", defaultPeerPort, setting.PeerListen),
 			"listen", ":"+strconv.Itoa(int(watch.Port())))
 	}
 	return watch, err

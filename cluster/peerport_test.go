@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/peer"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 func TestOnlyTheDefaultPeerPortFallsBackToAFreePort(t *testing.T) {
@@ -32,6 +33,7 @@ func TestOnlyTheDefaultPeerPortFallsBackToAFreePort(t *testing.T) {
 		var log strings.Builder
 		var tries []string
 		c.config.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		c.config.env = driver.NewEnv("", nil)
 		watch, err := c.config.listenForPeers(func(address string) (*peer.DeathWatch, error) {
 			tries = append(tries, address)
 			at := "127.0.0.1:0"

@@ -3,9 +3,9 @@ package cluster
 import (
 	"context"
 
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/room"
 )
 
@@ -20,6 +20,7 @@ func (n *Node) reserve(ctx context.Context, id string, q *request.Request, work 
 	// This counts as if one node had the request, the room and the original of a copy. Otherwise the same request would be
 	// too large on some nodes only. The owner adds the room.
 	held := cost.Held(ctx) + cap(q.Text) - n.resident(id)
+	defer budget.Rest(ctx)()
 	end, err := n.current.Load().edge.ClaimWork(ctx, id, held, work+len(q.Text)) // the owner fetches the text
 	if err != nil {
 		return nil, &room.NotAsked{Why: err}

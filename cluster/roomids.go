@@ -26,11 +26,6 @@ func (n *Node) ExportIDsInRedis(ctx context.Context, o room.ListOptions) (ids []
 	return ids[:min(len(ids), limit)], len(ids) > limit, err
 }
 
-// Export implements [room.Host].
-func (n *Node) Export(ctx context.Context, id string) (*room.Snapshot, error) {
-	return n.Driver().Export(ctx, id)
-}
-
 // roomIDs returns the first o.Limit ids in Redis or in the archive. A room is in the archive before it
 // leaves Redis, so Redis is read first.
 func (n *Node) roomIDs(ctx context.Context, o room.ListOptions) ([]string, error) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room"
 )

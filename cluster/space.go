@@ -7,11 +7,11 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/room"
 )
 
@@ -113,8 +113,8 @@ func (n *Node) coldSize(ctx context.Context, id string) (bytes int64, isCold boo
 		return 0, false
 	}
 	if n.current.Load().archiver.UsesAppStorage() { // its summary would load the document
-		if sizer, ok := n.config.Storage.(room.Sizer); ok {
-			return sizer.StoredSize(id), true
+		if sizeOf := n.config.storage.StoredSize; sizeOf != nil {
+			return sizeOf(id), true
 		}
 		return unknownSize, true
 	}

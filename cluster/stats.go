@@ -13,7 +13,6 @@ import (
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/owner"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/overload"
 	"github.com/weftsync/weft/room"
 )
 
@@ -29,8 +28,6 @@ type stats struct {
 	owner    owner.Counts
 	archive  archiver.Counts
 	leases   lease.Counts
-	load     overload.Gauge
-	memory   driver.RoomMemory
 	rejoins  atomic.Int64
 	times    []prometheus.Collector // read-only after startup
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/histogram"
+	"github.com/weftsync/weft/internal/observe/histogram"
 )
 
 // initHistograms sets up the latency histograms, which [Node.register] exports.

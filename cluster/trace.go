@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/observe/trace"
 )
 
 // A reader that traces a room registers it in Redis, which all nodes poll. Each node appends the
@@ -49,15 +49,15 @@ func (n *Node) publishTraces(ctx context.Context, from map[string]int) (next map
 	}
 	pipe := i.Control.Pipeline()
 	for _, id := range rooms {
-		if n.config.tracer.Look(id) {
+		if n.config.env.Tracer.Look(id) {
 			pipe.ZAdd(ctx, i.Keys.Traced(id), redis.Z{Score: float64(now + tracingTTL.Milliseconds()), Member: i.ID})
 			pipe.PExpire(ctx, i.Keys.Traced(id), traceStreamTTL)
 		}
 	}
 	next = map[string]int{}
-	for _, id := range n.config.tracer.Rooms() {
+	for _, id := range n.config.env.Tracer.Rooms() {
 		var frames []trace.Frame
-		if frames, next[id] = n.config.tracer.Frames(id, from[id]); len(frames) == 0 {
+		if frames, next[id] = n.config.env.Tracer.Frames(id, from[id]); len(frames) == 0 {
 			continue
 		}
 		for i := range frames {

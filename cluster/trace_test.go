@@ -3,8 +3,8 @@ package cluster
 import (
 	"testing"
 
+	"github.com/weftsync/weft/internal/observe/trace"
 	"github.com/weftsync/weft/internal/testutil/poll"
-	"github.com/weftsync/weft/internal/trace"
 	"github.com/weftsync/weft/room"
 )
 

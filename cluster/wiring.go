@@ -19,9 +19,9 @@ import (
 func newEdge(i *incarnation) *edge.Edge {
 	c := i.config
 	return edge.New(&i.Env, edge.Config{
-		Rules: c.Rules, Journal: c.Journal, FilterPatch: c.FilterPatch, Limits: c.Limits, AuthorizeTimeout: c.AuthorizeTimeout, DrainRate: c.DrainRate,
-		MaxSessionBytes: c.MaxSessionBytes, MaxBufferBytes: c.MaxBufferBytes, MaxLogBytes: c.MaxLogBytes, Budget: c.Budget,
-		Written: func() int { return i.versions.written() }, Owners: owners{i}, Tracer: c.tracer, Counts: &i.stats.edge,
+		Rules: c.Rules, FilterPatch: c.FilterPatch, Limits: c.Limits, AuthorizeTimeout: c.AuthorizeTimeout, DrainRate: c.DrainRate,
+		MaxSessionBytes: c.MaxSessionBytes, MaxBufferBytes: c.MaxBufferBytes, MaxLogBytes: c.MaxLogBytes,
+		Written: func() int { return i.versions.written() }, Owners: owners{i}, Counts: &i.stats.edge,
 		StoredSize: func(ctx context.Context, id string) int {
 			size, _ := i.store.Size(ctx, replog.PartitionOf(id), id) // the join reports an outage
 			return size
@@ -40,7 +40,7 @@ func newDelivery(i *incarnation) (*delivery.Outbox, *delivery.Inbox) {
 func newArchiver(i *incarnation) *archiver.Archiver {
 	c := i.config
 	return archiver.New(&i.Env, archiver.Config{
-		Store: c.archive, Lease: c.archiveLease, Interval: c.ArchiveInterval, ColdAfter: c.ColdAfter, Checkpoints: i.store, Budget: c.Budget,
+		Store: c.archive, Lease: c.archiveLease, Interval: c.ArchiveInterval, ColdAfter: c.ColdAfter, Checkpoints: i.store,
 		MaxDocumentBytes: c.Limits.MaxDocumentBytes, Counts: &i.stats.archive, Written: func() int { return i.versions.written() }, Recover: i.recoverRoom,
 		RedisIsShort: func(partition int) bool { return i.Headroom.Of(i.Ctx, partition).Short() }, Freed: func() { i.Headroom.PollSoon() },
 		EraseGone: i.eraseGone, MaxWrites: c.SavesAtOnce,
@@ -52,8 +52,7 @@ func newOwnership(i *incarnation) *owner.Ownership {
 	return owner.New(&i.Env, owner.Config{
 		SaveInterval: c.SaveInterval, RoomIdleTimeout: c.RoomIdleTimeout, MaxLogBytes: c.MaxLogBytes, MaxDocumentBytes: c.Limits.MaxDocumentBytes,
 		OnSessionJoined: c.OnSessionJoined, OnSessionRemoved: c.OnSessionRemoved, OnDocumentPatch: c.OnDocumentPatch,
-		Webhooks: c.Webhooks, NoticeInterval: c.NoticeInterval, Budget: c.Budget, Journal: c.Journal, Counts: &i.stats.owner, Store: i.store, Damaged: i.damaged,
-		Memory:  &i.stats.memory,
+		Webhooks: c.Webhooks, NoticeInterval: c.NoticeInterval, Counts: &i.stats.owner, Store: i.store, Damaged: i.damaged,
 		Written: func() int { return i.versions.written() }, Edge: i.edge, Outbox: i.outbox, Diffs: i.outbox, Peers: i.outbox, Inbox: i.inbox, Nodes: nodes{i},
 		Rules: c.Rules, Archiver: i.archiver, BeforeApply: c.beforeApply, ApplyTimeoutSeconds: c.applyTimeoutSeconds, RecentFor: c.recentFor,
 	})
@@ -61,7 +60,7 @@ func newOwnership(i *incarnation) *owner.Ownership {
 
 func newLease(i *incarnation) *lease.Lease {
 	return lease.New(lease.Config{
-		ID: i.ID, TTL: i.config.LeaseTTL, Control: i.Control, Renewing: i.Renewing, Sharded: i.Sharded(), Keys: i.Keys, Logger: i.Log, Journal: i.config.Journal,
+		ID: i.ID, TTL: i.config.LeaseTTL, Control: i.Control, Renewing: i.Renewing, Sharded: i.Sharded(), Keys: i.Keys, Logger: i.Log, Journal: i.config.env.Journal,
 		Outages: i.Outages, Owner: i.ownership, Counts: &i.stats.leases, End: i.End,
 		NotifyDead: func(incarnation string) { i.gossip.NotifyDead(incarnation) }, // i.gossip is set later
 	})
@@ -69,7 +68,7 @@ func newLease(i *incarnation) *lease.Lease {
 
 func newHeadroom(i *incarnation) *redishealth.Headroom {
 	return redishealth.NewHeadroom(redishealth.HeadroomConfig{
-		Appending: i.Appending, Control: i.Control, Keys: i.Keys, Logger: i.Log, Journal: i.config.Journal, StalledAfter: i.config.stalledAfter,
+		Appending: i.Appending, Control: i.Control, Keys: i.Keys, Logger: i.Log, Journal: i.config.env.Journal, StalledAfter: i.config.stalledAfter,
 		Nodes: func() int { return len(i.members()) }, FreeSpace: i.ownership.WakeAll, Restore: i.ownership.Restore, MasterReplaced: i.MasterReplaced,
 		WantedAnywhere: i.wantedSpace, CanCool: i.canCool,
 	})

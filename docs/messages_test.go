@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft"
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 	"github.com/weftsync/weft/wefttest"
 )
 

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // TestAttacks sends input that is cheap for the client and could be costly for the server. Memory

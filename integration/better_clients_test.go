@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // The published server acks and drops a read-only client's edits, so the client shows them forever.

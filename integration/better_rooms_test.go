@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // On the published server two concurrent first joins create two rooms, and one of them is lost.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 const cursor = `{"type":"patch","messageId":"cursor","ephemeralPatches":[{"me/Cursor":{"_exists":true,"x":%d}}]}`

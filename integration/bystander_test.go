@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // strict is set by `make attacks`, which needs a quiet machine.

@@ -15,9 +15,9 @@ import (
 	"testing/fstest"
 
 	"github.com/weftsync/weft/integration/local"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // A user without root, Redis or HAProxy gets a cluster, whose drawing outlasts a kill and a restart of all nodes.

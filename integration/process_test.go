@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 func TestRefusalsSayWhy(t *testing.T) {

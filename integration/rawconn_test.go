@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // rawConn speaks just enough WebSocket to break its rules: it sends frames before the handshake is

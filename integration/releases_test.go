@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/local"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // What a release stored opens whole. See testdata/releases/README.md.

@@ -14,20 +14,22 @@ const module = "github.com/weftsync/weft/"
 // layers lists every package, from the bottom up. A package may import only those of earlier lines.
 // A name that ends in a slash is the folder of the names that follow it on its line.
 var layers = []string{
-	"internal/ canvas flow histogram jsonequal jsonid near osfile pieces rawtcp rollback roomkey roomprefix sameorigin setting shorttext transient usertext varint engine/old wire/envelope internal/testutil/ poll program testrand",
-	"internal/ budget filestore journal logfile overload rolename span trace wire yamlfile internal/testutil/ redistest storeserver",
+	"internal/ flow internal/memory/ pieces internal/observe/ histogram internal/storage/ osfile transient internal/text/ jsonvalue naming setting shorttext usertext",
+	"internal/ engine/old transport/rawtcp internal/wire/ canvas envelope varint internal/testutil/ lists poll program testrand cluster/internal/ roomkey",
+	"internal/ wire memory/budget storage/filestore text/yamlfile internal/observe/ journal overload trace internal/testutil/ redistest storeserver",
 	"internal/engine/rules room/protocol",
 	"internal/engine/ enginetest meta patch",
 	"internal/engine/ value",
 	"internal/engine/ document",
-	"internal/engine/ clientview policy resync reword undo internal/ cost",
+	"internal/engine/ clientview policy resync reword undo internal/memory/ cost",
 	"internal/engine/request",
 	"internal/engine/output",
-	"internal/engine internal/search",
-	"internal/ driver pacing wal writebehind",
-	"internal/apiv1 room/history",
+	"internal/engine internal/driver/search",
+	"internal/ driver driver/pacing storage/wal storage/writebehind",
+	"internal/ transport/web wire/apiv1 room/ history",
+	"internal/storage",
 	"room",
-	"internal/ filehttp inflight roomfile testutil/hosttest room/ rulesfile webhook",
+	"internal/testutil/hosttest room/ rulesfile webhook",
 	"room/files",
 	"store/archive/internal/format",
 	"store/archive/internal/objects",
@@ -87,6 +89,7 @@ var mayImportUpwards = []string{"internal/assembly", "internal/testutil/"}
 // importsUpwards reports whether a package that is below the public ones depends on one of them.
 func importsUpwards(name, dep string) bool {
 	exempt := slices.ContainsFunc(mayImportUpwards, func(folder string) bool { return strings.HasPrefix(name, folder) })
+	exempt = exempt || name == "internal/storage" && dep == module+"room/history" // an archive's abilities include its history
 	return strings.HasPrefix(name, "internal/") && !exempt && !strings.HasPrefix(dep, module+"internal/")
 }
 

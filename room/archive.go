@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/writebehind"
-	"github.com/weftsync/weft/room/history"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 )
 
 // Change is one step of a document's history. Its fields are:
@@ -54,35 +53,10 @@ type ArchiveStatus struct {
 }
 
 // Archive is a [Storage] that also keeps the changes of its rooms. Package archive has one.
-type Archive interface {
-	Storage
-	Lister
-	// LoadAfforded is Load. Before it reads a document it calls afford, whose error ends the call.
-	LoadAfforded(ctx context.Context, room string, afford func(bytes int) error) (*Snapshot, error)
-	// SaveProgress is Save with the changes that led to the snapshot. If the archive has changes that the
-	// snapshot lacks, it saves nothing and returns what it has.
-	SaveProgress(ctx context.Context, room string, p Progress) (ahead *Snapshot, err error)
-	// Describe describes those of the given rooms that exist or were deleted, without reading their documents.
-	Describe(ctx context.Context, rooms []string) (map[string]Info, error)
-	// Record returns what it keeps of the rooms' history.
-	Record() history.Record
-	// DueCheck returns the check of a room's history that a save has made due, or nil. The caller must
-	// run it. It calls afford with the size of each of two documents, and an error ends it.
-	DueCheck() func(ctx context.Context, afford func(bytes int) error)
-	// Checks returns [ArchiveStatus.Checks] and [ArchiveStatus.Mismatches].
-	Checks() (checks, mismatches int64)
-}
+type Archive = storage.Archive
 
-// Progress is what has become of a room since it was last saved.
-type Progress struct {
-	Snapshot *Snapshot
-	Changes  []Change // in order; the earliest may be missing
-	// Recovered is the timestamp of the last snapshot that was ahead, whose changes Snapshot includes.
-	Recovered int64
-	// Leaving means that Snapshot was saved before, and is about to leave memory. The archive makes sure
-	// that it can return it, and saves it again if it cannot.
-	Leaving bool
-}
+// Progress is what has become of a room since it was last saved to an [Archive].
+type Progress = storage.Progress
 
 // Erase implements [Host]. It saves the erased room, and then removes earlier copies from the storage and from
 // the write-ahead log.
@@ -101,10 +75,7 @@ func (m *Manager) Erase(ctx context.Context, id string, closedFor time.Duration,
 		err = r.commit(ctx)
 	}
 	if err == nil {
-		if storage, ok := r.config.Storage.(driver.Purger); ok {
-			err = storage.Purge(ctx, id)
-		}
-		err = errors.Join(err, m.wal.purge(ctx, id))
+		err = errors.Join(r.config.storage.Purge(ctx, id), m.wal.purge(ctx, id))
 	}
 	if err != nil {
 		return fmt.Errorf("the room is deleted, but its storage may still have its content: %w", err)
@@ -114,15 +85,13 @@ func (m *Manager) Erase(ctx context.Context, id string, closedFor time.Duration,
 
 // ArchiveStatus implements [Host], for a manager whose storage is an [Archive].
 func (m *Manager) ArchiveStatus() (s ArchiveStatus, ok bool) {
-	archive, ok := m.config.Storage.(Archive)
-	if !ok {
+	archive := m.config.storage.Archive
+	if archive == nil {
 		return s, false
 	}
 	s.Checks, s.Mismatches = archive.Checks()
-	if a, ok := archive.(rollbacks); ok {
-		r := a.Rollbacks(writebehind.Notify{})
-		s.Rollbacks, s.WentBack = r.Count, r.Last
-	}
+	rollbacks := m.config.storage.Rollbacks(writebehind.Notify{})
+	s.Rollbacks, s.WentBack = rollbacks.Count, rollbacks.Last
 	s.Writes, s.Failures = m.stats.saves.Load(), m.stats.saveFailures.Load()+m.stats.loadFailures.Load()
 	for _, r := range m.live() {
 		if at := r.saver.oldest.Load(); at != nil {

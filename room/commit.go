@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 )
 
 // ErrNotSaved means that a backend's change was applied, and clients may have seen it, but that it

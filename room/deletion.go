@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 // A deletion takes up to twice the memory of its room: for the tombstones, and for their record in the log. On a node that
@@ -27,7 +28,7 @@ func (l *loadMemory) awaitTurnToDelete(ctx context.Context, bytes int) error {
 		return nil
 	}
 	m := l.manager
-	turn := min(int64(bytes), m.config.Budget.Limit()/deletionLoadShare)
+	turn := min(int64(bytes), m.config.env.Memory.Limit()/deletionLoadShare)
 	if m.deletionLoads.Acquire(ctx, turn) != nil {
 		return ErrNoMemory
 	}
@@ -50,8 +51,8 @@ func (m *Manager) awaitEvictionsToDelete(ctx context.Context, bytes int) {
 		return deleted && r.config.Storage != nil && len(r.order) == 0 && r.weight.Total() > bytes/4
 	}
 	for wait := (flow.Backoff{}); ; {
-		if release, err := m.config.Budget.TryReserve(0, 2*bytes); err == nil {
-			release()
+		if grant, err := m.config.env.Memory.Acquire(ctx, budget.Ask{Class: budget.Optional, For: budget.Work, Bytes: 2 * bytes}); err == nil {
+			grant.Release()
 			return
 		}
 		if !slices.ContainsFunc(m.live(), isInTheWay) {
@@ -75,9 +76,12 @@ func (r *Room) awaitMemoryToDelete(ctx context.Context, q *request.Request) (rel
 	r.mu.Unlock()
 	waiting, cancel := context.WithTimeout(ctx, deletionPatience)
 	defer cancel()
-	free := r.config.Budget.Yield(waiting, bytes)
+	grant, err := r.config.env.Memory.Acquire(waiting, budget.Ask{Class: budget.Yields, For: budget.Work, Bytes: bytes})
+	if err != nil {
+		grant, _ = r.config.env.Memory.Acquire(ctx, budget.Ask{Class: budget.GoesAhead, For: budget.Work, Bytes: bytes})
+	}
 	release = func() {
-		free()
+		grant.Release()
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.deletions--

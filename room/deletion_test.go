@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 func largeRooms() *sizedStorage {
@@ -30,7 +30,7 @@ func TestLargeRoomsThatAreDeletedDoNotPileUp(t *testing.T) {
 		"the other is only read": {96 << 20, true, []string{"a", "b"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			managed(t, Config{Budget: budget.New(c.limit), Storage: largeRooms(), IdleTimeout: time.Hour}, func(t *testing.T, m *Manager) {
+			managed(t, within(budget.New(c.limit), Config{Storage: largeRooms(), IdleTimeout: time.Hour}), func(t *testing.T, m *Manager) {
 				_, err := m.Info(t.Context(), "a")
 				if !c.onlyRead {
 					err = errors.Join(err, m.Delete(t.Context(), "a", 0))
@@ -45,7 +45,7 @@ func TestLargeRoomsThatAreDeletedDoNotPileUp(t *testing.T) {
 
 func TestLargeRoomOpensAheadOfWaitingDeletions(t *testing.T) {
 	storage := largeRooms()
-	managed(t, Config{Budget: budget.New(96 << 20), Storage: storage}, func(t *testing.T, m *Manager) {
+	managed(t, within(budget.New(96<<20), Config{Storage: storage}), func(t *testing.T, m *Manager) {
 		var deletions errgroup.Group
 		for _, id := range []string{"a", "b", "c", "d"} {
 			deletions.Go(func() error { return m.Delete(t.Context(), id, 0) })
@@ -67,11 +67,12 @@ func (goneStorage) Save(context.Context, string, *Snapshot) error { return ErrGo
 
 func TestWaitingDeletionKeepsNoRoomThatIsGone(t *testing.T) {
 	b := budget.New(96 << 20)
-	managed(t, Config{Budget: b, Storage: goneStorage{largeRooms()}}, func(t *testing.T, m *Manager) {
+	managed(t, within(b, Config{Storage: goneStorage{largeRooms()}}), func(t *testing.T, m *Manager) {
 		s, _ := connect(t, m, "r", "c", ReadWrite)
 		receive(s, `{"type":"patch","messageId":"m","documentPatches":[{"new/block":{"_exists":true}}]}`)
 		r, _ := m.Existing("r")
-		end, deleted := b.Occupy(96<<20), make(chan error)
+		other, _ := b.Acquire(t.Context(), budget.Ask{Class: budget.GoesAhead, For: budget.Work, Bytes: 96 << 20})
+		end, deleted := other.Release, make(chan error)
 		go func() { deleted <- m.Delete(t.Context(), "r", 0) }()
 		synctest.Wait()
 		if err := r.Flush(t.Context()); !errors.Is(err, ErrGone) {

@@ -55,7 +55,7 @@ func (r *Room) mustWaitForLog(s *subscriber, e *output.Effect, last int64) bool 
 	case e.Close != nil: // a close reveals no change
 		return false
 	default:
-		return !s.gate.mayOvertake(e)
+		return !r.mayOvertake(s.gate, e)
 	}
 }
 
@@ -99,7 +99,10 @@ func (r *Room) closeLocked(s *subscriber, c protocol.Close) {
 
 // dropBacklog discards what a session is waiting for.
 func (r *Room) dropBacklog(s *subscriber) {
-	s.takeGated()
+	if s.gate != nil {
+		s.gate.End()
+		s.gate = nil
+	}
 	if s.Backlog.Building() {
 		s.Backlog.End()
 		r.diffs.Cancel(r.id, s)

@@ -15,7 +15,7 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/osfile"
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -117,6 +117,7 @@ func (m *Manager) closeAll(ctx context.Context, c protocol.Close) error {
 	m.cancel()
 	m.tasks.Wait()
 	m.wal.close(ctx)
+	m.gated.tasks.Wait()
 	return errors.Join(errs...)
 }
 

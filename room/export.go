@@ -15,13 +15,5 @@ func (m *Manager) ExportIDs(ctx context.Context, o ListOptions) (ids []string, m
 
 // Unlisted names what the storage leaves out of its list, such as links.
 func (m *Manager) Unlisted(ctx context.Context) ([]string, error) {
-	if storage, ok := m.config.Storage.(driver.Unlister); ok {
-		return storage.Unlisted(ctx)
-	}
-	return nil, nil
-}
-
-// Export implements [Host].
-func (m *Manager) Export(ctx context.Context, id string) (*Snapshot, error) {
-	return m.Driver().Export(ctx, id)
+	return m.config.storage.Unlisted(ctx)
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -88,12 +88,11 @@ type fakeStorage struct {
 }
 
 // trusted makes a storage count as one of Weft's own, whose rooms go on from the timestamp that it returns.
-func trusted(s *fakeStorage) Storage {
-	return &struct {
-		*fakeStorage
-		filestore.InMemory
-	}{fakeStorage: s}
-}
+func trusted(s *fakeStorage) Storage { return trustedStorage{s} }
+
+type trustedStorage struct{ *fakeStorage }
+
+func (trustedStorage) Traits() storage.Traits { return storage.Traits{Loss: storage.Total} }
 
 func (f *fakeStorage) enter(room string) {
 	f.mu.Lock()

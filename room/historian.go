@@ -22,8 +22,7 @@ func (m *Manager) History() (*history.History, error) {
 
 func (m *Manager) newHistory() *history.History {
 	c := &m.config
-	archive, ok := c.Storage.(Archive)
-	if !ok {
+	if c.storage.Archive == nil {
 		return nil
 	}
 	flush := func(ctx context.Context, id string) error {
@@ -32,5 +31,5 @@ func (m *Manager) newHistory() *history.History {
 		}
 		return nil
 	}
-	return history.New(history.Config{Record: archive.Record(), Rooms: m.Driver(), Archive: flush, Budget: c.Budget, MaxDocumentBytes: c.Limits.MaxDocumentBytes})
+	return history.New(c.storage.History, m.Driver(), flush, c.Limits.MaxDocumentBytes)
 }

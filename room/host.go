@@ -3,13 +3,13 @@ package room
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -105,7 +105,7 @@ func (e *NotAsked) Error() string { return e.Why.Error() }
 func (e *NotAsked) Unwrap() error { return e.Why }
 
 // ErrNotListed means that the storage cannot list its rooms.
-var ErrNotListed = errors.New("the storage cannot list its rooms")
+var ErrNotListed = storage.ErrNotListed
 
 // ListOptions selects the rooms that [Host.List] returns. Its fields are:
 //

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -42,7 +43,7 @@ func (r *Room) touch() {
 // mayBeOutdated reports whether a room is in memory only because it was looked up and did not exist. The application
 // may have written its document to the storage since, so it is loaded again.
 func (r *Room) mayBeOutdated() bool {
-	if kindOf(r.config.Storage) != appStorage {
+	if r.config.storage.Loss != storage.Unnoticed {
 		return false
 	}
 	r.mu.Lock()

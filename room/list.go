@@ -12,6 +12,7 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/storage"
 )
 
 // Lister is a [Storage] that can list its rooms.
@@ -21,11 +22,11 @@ type Lister interface {
 	ListRooms(ctx context.Context, prefix, after string, limit int) ([]Stored, error)
 }
 
-// Stored describes a room in storage.
-type Stored struct {
-	ID      string
-	Changed time.Time // time of the last save; zero if unknown
-}
+// Stored describes a room in storage. Its fields are:
+//
+//	ID      string
+//	Changed time.Time // time of the last save; zero if unknown
+type Stored = storage.Stored
 
 // List implements [Host]. A room that is not in memory is read from storage but not kept loaded.
 // Later calls reread it only if it has been saved since.
@@ -70,8 +71,8 @@ func (m *Manager) List(ctx context.Context, o ListOptions) (rooms []Info, more b
 // infoLookup returns a function that describes one of the given rooms. An archive is queried for all of them in one
 // call.
 func (m *Manager) infoLookup(ctx context.Context, ids []string, changed map[string]time.Time) (func(id string) (Info, error), error) {
-	archive, ok := m.config.Storage.(Archive)
-	if !ok {
+	archive := m.config.storage.Archive
+	if archive == nil {
 		return func(id string) (Info, error) { return m.storedInfo(ctx, id, changed[id]) }, nil
 	}
 	loaded := map[string]bool{}
@@ -139,11 +140,7 @@ func (m *Manager) candidates(ctx context.Context, prefix, after string, limit in
 	}
 	changed = map[string]time.Time{}
 	if m.config.Storage != nil {
-		lister, ok := m.config.Storage.(Lister)
-		if !ok {
-			return nil, nil, false, ErrNotListed
-		}
-		stored, err := lister.ListRooms(ctx, prefix, after, limit)
+		stored, err := m.config.storage.ListRooms(ctx, prefix, after, limit)
 		if err != nil {
 			return nil, nil, false, err
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 )
 
 // load makes a room live, and ends the wait for it.
@@ -73,6 +73,7 @@ func (m *Manager) configOf(id string) Config {
 	if config.PerRoom != nil {
 		config.PerRoom(id, &config)
 		config = config.withDefaults()
+		config.env = m.config.env
 	}
 	return config
 }
@@ -94,8 +95,8 @@ func (m *Manager) readWith(memory *loadMemory) (config Config, s *Snapshot, err 
 		}
 	}()
 	config = m.configOf(id)
-	archive, isArchive := config.Storage.(Archive)
-	if isArchive {
+	archive := config.storage.Archive
+	if archive != nil {
 		err = memory.reserve(m.ctx, &config, 0) // the room may be new
 	} else {
 		err = memory.reserveStored(m.ctx, &config)
@@ -105,7 +106,7 @@ func (m *Manager) readWith(memory *loadMemory) (config Config, s *Snapshot, err 
 	}
 	ctx, cancel := context.WithTimeout(m.ctx, config.StorageTimeout)
 	defer cancel()
-	if isArchive {
+	if archive != nil {
 		s, err = archive.LoadAfforded(ctx, id, func(size int) error { return memory.reserve(ctx, &config, size) })
 		if err != nil && !errors.Is(err, ErrNoMemory) {
 			err = fetchError{err}

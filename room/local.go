@@ -10,7 +10,6 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -18,18 +17,18 @@ var _ Host = (*Manager)(nil)
 
 // Driver implements [Host].
 func (m *Manager) Driver() driver.Host {
+	c := &m.config
 	return driver.Host{
-		Ask: m.doRequest, Reserve: reserveWork, Resident: m.resident, Limits: m.config.Limits.Limits, Storage: m.config.Storage, Rules: m.config.Rules, Journal: m.config.Journal, CPU: m.cpu,
-		Files: cmp.Or(filestore.Of(m.config.separateFiles), filestore.Of(m.config.Storage)), Archive: m.Flush, Unfit: m.wal.configErr,
-		Requests: &m.requests, Memory: &m.memory, EvictIdle: func() { m.expediteEvictions() }, SaveSoon: m.expediteSaves,
-		Node: single{m}, Single: single{m},
+		Env: c.env, Ask: m.doRequest, Reserve: reserveWork, Resident: m.resident, Limits: c.Limits.Limits, Rules: c.Rules,
+		Salvage: c.storage.Salvage, HasSpace: c.storage.HasSpace, Files: cmp.Or(c.env.SeparateFiles, c.storage.Files), Archive: m.Flush,
+		EvictIdle: func() { m.expediteEvictions() }, SaveSoon: m.expediteSaves, Node: single{m}, Single: single{m}, Unfit: m.wal.configErr,
 	}
 }
 
 // doRequest sends a request to a room, loading the room if necessary. If the request may change the
 // room, ask returns only once the change is durable.
 func (m *Manager) doRequest(ctx context.Context, id string, r *request.Request) (*request.Answer, error) {
-	if storage, knows := m.config.Storage.(driver.Spacious); knows && r.TakesSpace() && !storage.HasSpace(int64(len(r.Text))) {
+	if r.TakesSpace() && !m.config.storage.HasSpace(int64(len(r.Text))) {
 		return nil, ErrNoSpace
 	}
 	why := toOpen
@@ -113,31 +112,6 @@ func (m *Manager) Document(ctx context.Context, id string, keys ...string) (*Sna
 // may return [ErrNotSaved].
 func (m *Manager) Write(ctx context.Context, id string, w Write) (timestamp int64, err error) {
 	return m.Driver().Write(ctx, id, request.Write(w))
-}
-
-// Say implements [Host].
-func (m *Manager) Say(ctx context.Context, id string, event json.RawMessage) error {
-	return m.Driver().Say(ctx, id, event)
-}
-
-// Create implements [Host].
-func (m *Manager) Create(ctx context.Context, id string, s *Snapshot) (Info, error) {
-	return m.Driver().Create(ctx, id, s)
-}
-
-// Delete implements [Host].
-func (m *Manager) Delete(ctx context.Context, id string, closedFor time.Duration) error {
-	return m.Driver().Delete(ctx, id, closedFor)
-}
-
-// Ban implements [Host].
-func (m *Manager) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
-	return m.Driver().Ban(ctx, id, client, d, reason)
-}
-
-// Bans implements [Host].
-func (m *Manager) Bans(ctx context.Context, id string) ([]Ban, error) {
-	return m.Driver().Bans(ctx, id)
 }
 
 // Sessions implements [Host]. Sessions are listed in the order they joined.

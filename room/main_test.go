@@ -24,15 +24,7 @@ func TestImportsNoNetworkPackages(t *testing.T) {
 	}
 	for _, dep := range deps {
 		switch {
-		case dep == "github.com/weftsync/weft/internal/pieces", dep == "github.com/weftsync/weft/internal/jsonequal",
-			dep == "github.com/weftsync/weft/internal/usertext", dep == "github.com/weftsync/weft/internal/jsonid",
-			dep == "github.com/weftsync/weft/internal/near", dep == "github.com/weftsync/weft/internal/rolename",
-			dep == "github.com/weftsync/weft/internal/shorttext": // they only compute
-		case strings.HasPrefix(dep, "github.com/weftsync/weft/internal/engine"), dep == "github.com/weftsync/weft/internal/driver",
-			dep == "github.com/weftsync/weft/internal/flow", dep == "github.com/weftsync/weft/internal/writebehind":
-		case slices.Contains([]string{
-			"budget", "cost", "filestore", "journal", "logfile", "osfile", "overload", "setting", "span", "trace", "varint", "wal", "wire", "wire/envelope",
-		}, strings.TrimPrefix(dep, "github.com/weftsync/weft/internal/")):
+		case strings.HasPrefix(dep, "github.com/weftsync/weft/internal/"): // internal/imports_test.go has their layers
 		case dep == "net", strings.HasPrefix(dep, "net/"),
 			strings.Contains(dep, "redis"), strings.Contains(dep, "gobwas"), strings.Contains(dep, "prometheus"),
 			strings.HasPrefix(dep, "github.com/weftsync/weft/") && !strings.HasPrefix(dep, "github.com/weftsync/weft/room"):

@@ -16,22 +16,20 @@ import (
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/internal/span"
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/observe/journal"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/internal/wire"
-	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Config configures a manager. The zero value keeps rooms in memory and uses the defaults below.
+// Config configures a manager. The zero value keeps rooms in memory and uses the defaults below. The manager keeps to
+// GOMEMLIMIT, or else to three quarters of the container's or the machine's memory.
 type Config struct {
 	// Storage persists the rooms. If it is nil, rooms live only in memory and are lost when they
 	// close.
@@ -68,20 +66,11 @@ type Config struct {
 	DrainRate int
 	// Limits bounds what a room holds.
 	Limits Limits
-	// Budget is the process's memory budget, which rooms must fit in and large diffs wait on; nil means no limit.
-	Budget *budget.Budget
-	// Journal records notable events for [Manager.Events]. If it is nil, the manager creates its
-	// own.
-	Journal *journal.Journal
 	// Logger receives messages for operators; nil disables logging, except that [slog.Default] learns why
 	// rooms cannot be loaded.
 	Logger *slog.Logger
-	// Spelling is set by weft.Open, so that messages name its fields. Otherwise they name flags.
-	Spelling setting.Spelling
 	// Timings receives latency measurements.
 	Timings Timings
-	// Spans, if set, records where edits spend their time.
-	Spans span.Recorder
 
 	// A room's callbacks are called one at a time, in event order, and may use the room. Slow ones
 	// hold up no client, unless they fall a thousand calls behind: then the room's clients wait until they
@@ -114,10 +103,15 @@ type Config struct {
 	// different storage or callbacks. It must not set PerRoom.
 	PerRoom func(room string, c *Config)
 
-	separateFiles // for a Storage that cannot keep files
+	given
+	env     *driver.Env
+	storage *storage.Description
 }
 
-type separateFiles = filestore.Holder
+type (
+	given = driver.Given
+	plain = driver.Plain
+)
 
 func (c Config) withDefaults() Config {
 	if c.WAL != "" {
@@ -132,6 +126,7 @@ func (c Config) withDefaults() Config {
 	c.DrainRate = cmp.Or(c.DrainRate, driver.DefaultDrainRate)
 	c.NoticeInterval = cmp.Or(c.NoticeInterval, 5*time.Second)
 	c.Limits = c.Limits.WithDefaults()
+	c.storage = storage.Describe(c.Storage)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -156,8 +151,9 @@ func (c Config) withDefaults() Config {
 type Limits = engine.Limits
 
 // Manager holds the live rooms of one process. It loads each room once, however many callers
-// request it, and evicts it when idle. It is safe for concurrent use.
+// request it, and evicts it when idle. It has all methods of [Host], and is safe for concurrent use.
 type Manager struct {
+	plain
 	history *history.History // nil without an archive
 	config  Config
 	inbound *driver.Inbound
@@ -166,12 +162,10 @@ type Manager struct {
 	// savers and flushers limit background saves, and saves that a caller waits for.
 	savers, flushers *flow.Limit
 	wal              nodeLog
+	gated            gatedRooms
 	nodeState        requestedState
-	memory           driver.RoomMemory
 	idle             idleRooms
-	deletionLoads    *semaphore.Weighted // in bytes; see deletion.go
-	requests         driver.Requests
-	tracer           trace.Tracer
+	deletionLoads    *semaphore.Weighted   // in bytes; see deletion.go
 	noLogger         bool                  // the config has no Logger
 	loadErr          atomic.Pointer[error] // of the last load; nil if it succeeded
 	loadFailureLog   rate.Sometimes        // rate-limits logging of load failures, since clients keep retrying
@@ -187,6 +181,7 @@ type Manager struct {
 	stopServing context.CancelFunc
 
 	jitter      func(limit time.Duration) time.Duration // jitter: how early a save starts
+	logPause    func() time.Duration                    // between two writes to a folder; tests stall the log here
 	beforeApply func(*wire.Message)                     // tests break the engine here
 
 	mu        sync.Mutex // taken after a room's lock, so that a busy room cannot block the others
@@ -217,28 +212,27 @@ func NewManager(c Config) *Manager {
 func newManager(c Config) *Manager {
 	noLogger := c.Logger == nil
 	c = c.withDefaults()
-	if c.Journal == nil {
-		c.Journal = journal.New("")
-	}
-	c.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "joined"})
+	c.env = driver.EnvOf(c.given, "")
+	c.env.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "joined"})
 	m := &Manager{
 		config:         c,
 		noLogger:       noLogger,
 		rooms:          map[string]*loading{},
-		cpu:            flow.NewCPU(flow.HalfOfProcessors()),
+		cpu:            c.env.CPU,
 		savers:         saveSlots(c.SavesAtOnce),
 		flushers:       saveSlots(max(maxConcurrentFlushes, 2*c.SavesAtOnce)),
-		deletionLoads:  semaphore.NewWeighted(c.Budget.Limit() / deletionLoadShare),
+		deletionLoads:  semaphore.NewWeighted(c.env.Memory.Limit() / deletionLoadShare),
 		loadFailureLog: rate.Sometimes{First: 5, Interval: time.Second},
 		jitter:         func(limit time.Duration) time.Duration { return rand.N(limit + 1) },
 	}
+	m.logPause = func() time.Duration { return c.env.Load.Level().Log }
 	if c.MaxSaves > 0 {
 		m.flushers = m.savers
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.serving, m.stopServing = context.WithCancel(m.ctx)
 	m.inbound = driver.NewInbound(m.ctx, m.inboundConfig(c))
-	m.history = m.newHistory()
+	m.plain, m.history = m.Driver(), m.newHistory()
 	return m
 }
 
@@ -248,15 +242,13 @@ func (m *Manager) start() {
 	if m.config.Notices != nil {
 		m.tasks.Go(m.resumeNotices)
 	}
-	if a, ok := m.config.Storage.(rollbacks); ok {
-		a.Rollbacks(writebehind.Notify{WentBack: m.markAllChanged})
-	}
+	m.config.storage.Rollbacks(writebehind.Notify{WentBack: m.markAllChanged})
 }
 
 func (m *Manager) inboundConfig(c Config) driver.InboundConfig {
 	return driver.InboundConfig{
 		FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout,
-		Logger: c.Logger, Violations: &m.stats.Violations, CPU: m.cpu, Rules: m.config.Rules, Journal: m.config.Journal,
+		Logger: c.Logger, Violations: &m.stats.Violations, CPU: m.cpu, Rules: m.config.Rules, Journal: c.env.Journal,
 	}
 }
 
@@ -283,6 +275,9 @@ func (m *Manager) room(ctx context.Context, id string, why purpose) (*Room, erro
 		l = &loading{done: make(chan struct{}), purpose: why}
 		m.rooms[id] = l
 		m.tasks.Go(func() { m.load(id, l) })
+	}
+	if l.room == nil {
+		defer budget.Rest(ctx)()
 	}
 	m.mu.Unlock()
 	select {

@@ -2,25 +2,26 @@ package room
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/internal/wire"
 )
 
 // updateFootprint reports changes in the room's size to the budget. The caller holds the room's lock.
-func (r *Room) updateFootprint() { r.weight.Set(r.config.Budget, driver.FootprintOf(r.state)) }
+func (r *Room) updateFootprint() { r.weight.Set(r.config.env.Memory, driver.FootprintOf(r.state)) }
 
 // grewLocked closes a session whose messages keep adding to a process that has no memory left.
 func (r *Room) grewLocked(s *subscriber, bytes int) {
-	if bytes != 0 && r.config.Budget.Grew(&s.growth, bytes) && !s.closed {
+	if bytes != 0 && r.config.env.Memory.Grew(&s.growth, bytes) && !s.closed {
 		r.closeLocked(s, wire.CloseNoMemory)
 		r.leaveLocked(s, engine.CauseLimit)
 	}
@@ -35,7 +36,7 @@ func (r *Room) idleTimeout() time.Duration {
 	if gone := r.gone.Load(); gone != nil {
 		return min(r.config.IdleTimeout, max(time.Until(gone.until), time.Second))
 	}
-	if r.config.Storage != nil && r.config.Budget.Excess() > 0 {
+	if r.config.Storage != nil && r.config.env.Memory.Excess() > 0 {
 		return min(r.config.IdleTimeout, shortIdleTimeout)
 	}
 	return r.config.IdleTimeout
@@ -66,32 +67,29 @@ type loadMemory struct {
 	manager *Manager
 	room    string
 	purpose purpose
-	claim   *budget.Claim // for a large room's text and its parsed document
-	release func()        // of the memory in which the room will stay; may be nil
 	turn    int64         // its part of [Manager.deletionLoads]
+	loading *budget.Grant // for a large room's text and its parsed document
+	opening *budget.Grant // for the memory in which the room will stay
 	guessed bool          // the room's size was not known
 }
 
 func (l *loadMemory) free() {
-	if l.release != nil {
-		l.release()
-		l.release = nil
-	}
-	l.claim.Free() // only now: it wakes the next large load, which would back off from the reservation
+	l.opening.Release()
+	l.loading.Release() // only now: it wakes the next large load, which would back off from the other grant
 	l.manager.deletionLoads.Release(l.turn)
 	l.turn = 0
 }
 
 // reserveStored is like reserve, for a room in any storage but an archive.
 func (l *loadMemory) reserveStored(ctx context.Context, c *Config) error {
-	if c.Budget == nil {
+	if c.env.Memory == nil {
 		return nil
 	}
 	if c.Storage == nil {
 		return l.reserve(ctx, c, 0)
 	}
-	if storage, knows := c.Storage.(Sizer); knows {
-		return l.reserve(ctx, c, int(storage.StoredSize(l.room)))
+	if sizeOf := c.storage.StoredSize; sizeOf != nil {
+		return l.reserve(ctx, c, int(sizeOf(l.room)))
 	}
 	l.guessed = true
 	return l.reserve(ctx, c, unknownSize)
@@ -99,30 +97,31 @@ func (l *loadMemory) reserveStored(ctx context.Context, c *Config) error {
 
 // reserve waits until there is memory to read a room of the given stored size. Large rooms are queued. It returns
 // [ErrNoMemory] if the room would stay and does not fit.
-func (l *loadMemory) reserve(ctx context.Context, c *Config, size int) error {
+func (l *loadMemory) reserve(ctx context.Context, c *Config, size int) (err error) {
 	l.free() // of an earlier try
-	becomes := budget.LoadedSize(size, c.Limits.MaxDocumentBytes)
+	b, becomes := c.env.Memory, budget.LoadedSize(size, c.Limits.MaxDocumentBytes)
+	ctx = b.WithTask(ctx)
 	if size > budget.SmallRoom {
 		if err := l.awaitTurnToDelete(ctx, becomes); err != nil {
 			return err
 		}
-		l.claim = c.Budget.Claim(budget.Loading).For(l.room)
-		if !l.claim.Grow(ctx.Done(), size+becomes) {
-			return ctx.Err()
+		if l.loading, err = b.Acquire(ctx, budget.Ask{For: budget.Loading, Bytes: size + becomes, Key: l.room}); err != nil {
+			return err
 		}
 	}
 	if !l.mustFit(size) {
 		return nil
 	}
-	m := l.manager
+	defer budget.Rest(ctx)() // the rooms that leave for this one need memory to be read back
 	for wait := (flow.Backoff{}); ; {
-		var verdict driver.Verdict
-		l.release, verdict = m.memory.Reserve(c.Budget, becomes, m.expediteEvictions)
+		// A large room has given way to other work above.
+		l.opening, err = b.Acquire(ctx, budget.Ask{Class: budget.Optional, For: budget.Opening, Bytes: becomes, Awaited: true, Freeing: l.manager.expediteEvictions})
+		isShort := errors.Is(err, budget.ErrShort)
 		switch {
-		case verdict == driver.Granted:
+		case err == nil:
 			return nil
-		case verdict == driver.Full && c.Budget.Recheck(): // it may only be garbage
-		case verdict == driver.Full:
+		case isShort && b.Recheck(): // it may only be garbage
+		case isShort:
 			return l.refuse(c)
 		case !wait.Wait(ctx):
 			return ctx.Err()
@@ -139,7 +138,7 @@ func (l *loadMemory) confirm(c *Config, s *Snapshot) error {
 	if !l.guessed || s == nil || s.Size() <= unknownSize || !l.mustFit(s.Size()) {
 		return nil
 	}
-	if driver.RoomShortage(c.Budget, document.MemoryOf(s)) == 0 {
+	if c.env.Memory.RoomShortage(document.MemoryOf(s)) == 0 {
 		return nil
 	}
 	l.manager.expediteEvictions()
@@ -147,7 +146,7 @@ func (l *loadMemory) confirm(c *Config, s *Snapshot) error {
 }
 
 func (l *loadMemory) refuse(c *Config) error {
-	l.manager.memory.NoteRefusal(c.Logger, c.Spelling, l.room)
+	c.env.NoteRefusal(c.Logger, l.room)
 	return ErrNoMemory
 }
 

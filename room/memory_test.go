@@ -13,18 +13,19 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/room/history"
 )
 
 // A diff waits for memory, no message overtakes it, and the wait ends if the session leaves.
 func TestLargeDiffsWaitForMemory(t *testing.T) {
 	b := budget.New(16 << 20) // including 4 MiB for frames
-	managed(t, Config{Budget: b}, func(t *testing.T, m *Manager) {
+	managed(t, within(b, Config{}), func(t *testing.T, m *Manager) {
 		writer, _ := connect(t, m, "r", "writer", ReadWrite)
 		receive(writer, fmt.Sprintf(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true,"t":%q}}]}`, strings.Repeat("x", 3<<20)))
-		other := b.Claim(budget.Sending)
-		other.Grow(nil, 3<<20)
+		other, _ := b.Acquire(t.Context(), budget.Ask{Class: budget.GoesAhead, For: budget.Sending, Bytes: 3 << 20})
 		const hello = `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`
 		leaver, _ := connect(t, m, "r", "leaver", ReadOnly)
 		reader, socket := connect(t, m, "r", "reader", ReadOnly)
@@ -37,7 +38,7 @@ func TestLargeDiffsWaitForMemory(t *testing.T) {
 		if got := socket.take(); len(got) > 0 {
 			t.Fatalf("%d messages came before there was memory for the first", len(got))
 		}
-		other.Free()
+		other.Release()
 		synctest.Wait()
 		if got := socket.take(); len(got) < 2 || len(got[0]) < 3<<20 || !strings.Contains(got[1], `"synced"`) {
 			t.Errorf("%d messages came, not the document and what follows it", len(got))
@@ -51,14 +52,13 @@ func TestLargeDiffsWaitForMemory(t *testing.T) {
 // Clients joining a large room do not block clients joining a smaller one.
 func TestJoinsAreScheduledFairlyByRoom(t *testing.T) {
 	b := budget.New(16 << 20) // including 4 MiB for frames
-	managed(t, Config{Budget: b}, func(t *testing.T, m *Manager) {
+	managed(t, within(b, Config{}), func(t *testing.T, m *Manager) {
 		for room, size := range map[string]int{"large": 3 << 20, "smaller": 3 << 19} {
 			writer, _ := connect(t, m, room, "writer", ReadWrite)
 			receive(writer, fmt.Sprintf(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true,"t":%q}}]}`, strings.Repeat("x", size)))
 		}
-		first, second := b.Claim(budget.Sending), b.Claim(budget.Sending)
-		first.Grow(nil, 2<<20)
-		second.Grow(nil, 2<<20)
+		first, _ := b.Acquire(t.Context(), budget.Ask{Class: budget.GoesAhead, For: budget.Sending, Bytes: 2 << 20})
+		second, _ := b.Acquire(t.Context(), budget.Ask{Class: budget.GoesAhead, For: budget.Sending, Bytes: 2 << 20})
 		join := func(room, client string) *fakeSocket {
 			s, socket := connect(t, m, room, client, ReadOnly)
 			receive(s, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`)
@@ -70,18 +70,18 @@ func TestJoinsAreScheduledFairlyByRoom(t *testing.T) {
 			join("large", client)
 		}
 		socket := join("smaller", "d")
-		first.Free()
+		first.Release()
 		synctest.Wait()
 		if got := socket.take(); len(got) < 2 {
 			t.Error("the join waited for another room's joins")
 		}
-		second.Free()
+		second.Release()
 	})
 }
 
 func TestDocumentsAndPresenceAreCounted(t *testing.T) {
 	b := budget.New(1 << 30)
-	managed(t, Config{Budget: b, Storage: new(fakeStorage)}, func(t *testing.T, m *Manager) {
+	managed(t, within(b, Config{Storage: new(fakeStorage)}), func(t *testing.T, m *Manager) {
 		expect := func(when string, document, presence int64) {
 			t.Helper()
 			for what, least := range map[budget.What]int64{budget.Documents: document, budget.Presence: presence} {
@@ -113,7 +113,7 @@ func TestRoomsAreEvictedEarlyUnderMemoryPressure(t *testing.T) {
 	b := budget.New(1 << 20)
 	b.Look()
 	runtime.KeepAlive(held)
-	r := &Room{config: Config{IdleTimeout: time.Minute, Budget: b}}
+	r := &Room{config: Config{IdleTimeout: time.Minute, env: driver.NewEnv("", b)}}
 	if got := r.idleTimeout(); got != time.Minute {
 		t.Errorf("a room without storage stayed for %v", got)
 	}
@@ -152,7 +152,7 @@ func (s *sizedStorage) ListRooms(_ context.Context, _, after string, _ int) (lis
 func TestLargeRoomsAreLoadedWhenThereIsMemory(t *testing.T) {
 	const mib = 1 << 20
 	s := &sizedStorage{size: 2 * mib}
-	managed(t, Config{Budget: budget.New(12 * mib), Storage: s}, func(t *testing.T, m *Manager) {
+	managed(t, within(budget.New(12*mib), Config{Storage: s}), func(t *testing.T, m *Manager) {
 		s.loads = make(chan struct{})
 		var refused atomic.Int32
 		for i := range 10 {
@@ -201,7 +201,7 @@ func TestOrdinaryRoomsStayWithinTheBudget(t *testing.T) {
 	close(sized.loads)
 	for name, storage := range map[string]Storage{"with sizes": sized, "without sizes": unsizedStorage{sized}} {
 		b := budget.New(limit)
-		managed(t, Config{Budget: b, Storage: storage}, func(t *testing.T, m *Manager) {
+		managed(t, within(b, Config{Storage: storage}), func(t *testing.T, m *Manager) {
 			join := func(id string) (Session, error) {
 				return m.Connect(t.Context(), id, ConnectOptions{Socket: &fakeSocket{}, Client: "c", Grant: Grant{Permission: ReadOnly}})
 			}
@@ -216,7 +216,7 @@ func TestOrdinaryRoomsStayWithinTheBudget(t *testing.T) {
 				})
 			}
 			joins.Wait()
-			if used := b.Used(budget.Documents); used < limit*2/3 || b.Full() || !m.memory.Refusing() {
+			if used := b.Used(budget.Documents); used < limit*2/3 || b.Full() || !m.config.env.Memory.Refusing() {
 				t.Fatalf("%s: the rooms take %d of %d bytes", name, used, limit)
 			}
 			if _, err := join(m.RoomIDs()[0]); err != nil {
@@ -247,15 +247,15 @@ func TestBoardCountsWithTheIndexesOfItsFirstEdit(t *testing.T) {
 	if err = errors.Join(err, storage.Save(t.Context(), "r", board)); err != nil {
 		t.Fatal(err)
 	}
-	managed(t, Config{Budget: b, Storage: storage}, func(t *testing.T, m *Manager) {
+	managed(t, within(b, Config{Storage: storage}), func(t *testing.T, m *Manager) {
 		s, _ := connect(t, m, "r", "c", ReadWrite)
-		documents, pending := b.Used(budget.Documents), b.Used(budget.Kinds)
+		documents, pending := b.Used(budget.Documents), b.Used(budget.Indexes)
 		receive(s, `{"type":"patch","messageId":"m","documentPatches":[{"new/block":{"_exists":true}}]}`)
 		if grown := b.Used(budget.Documents) - documents; grown < pending/2 || grown > pending*11/10 {
 			t.Errorf("the board has grown by %d bytes, and %d were set aside", grown, pending)
 		}
 	})
-	if pending := b.Used(budget.Kinds); pending != 0 {
+	if pending := b.Used(budget.Indexes); pending != 0 {
 		t.Errorf("%d bytes are set aside at the end", pending)
 	}
 }
@@ -274,7 +274,7 @@ func TestFirstEditOnAFullNodeClosesNoSession(t *testing.T) {
 	if err = errors.Join(err, storage.Save(t.Context(), "r", board)); err != nil {
 		t.Fatal(err)
 	}
-	managed(t, Config{Budget: b, Storage: storage}, func(t *testing.T, m *Manager) {
+	managed(t, within(b, Config{Storage: storage}), func(t *testing.T, m *Manager) {
 		s, socket := connect(t, m, "r", "c", ReadWrite)
 		b.Keep(budget.Documents, limit)
 		receive(s, `{"type":"patch","messageId":"m","documentPatches":[{"new/block":{"_exists":true}}]}`)
@@ -286,12 +286,12 @@ func TestIdleRoomsAreEvictedToMakeSpace(t *testing.T) {
 	const limit = 16 << 20
 	b, storage := budget.New(limit), &sizedStorage{size: 400 << 10, loads: make(chan struct{})}
 	close(storage.loads)
-	managed(t, Config{Budget: b, Storage: storage, IdleTimeout: time.Hour}, func(t *testing.T, m *Manager) {
+	managed(t, within(b, Config{Storage: storage, IdleTimeout: time.Hour}), func(t *testing.T, m *Manager) {
 		for n := range 10 {
 			s, _ := connect(t, m, fmt.Sprint(n), "c", ReadOnly)
 			s.Leave()
 		}
-		b.Keep(budget.Presence, limit*8/10-int(b.Used(budget.Documents)+b.Used(budget.Kinds)))
+		b.Keep(budget.Presence, limit*8/10-int(b.Used(budget.Documents)+b.Used(budget.Indexes)))
 		connect(t, m, "new", "c", ReadOnly)
 		if synctest.Wait(); !slices.Equal(m.RoomIDs(), []string{"new"}) {
 			t.Errorf("%q are in memory", m.RoomIDs())
@@ -303,7 +303,7 @@ func TestIdleRoomsAreEvictedToMakeSpace(t *testing.T) {
 // only broadcasts and a single long reply waiting is not.
 func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
 	b := budget.New(64 << 20)
-	managed(t, Config{Budget: b, Storage: large(t)}, func(t *testing.T, m *Manager) {
+	managed(t, within(b, Config{Storage: large(t)}), func(t *testing.T, m *Manager) {
 		writer, _ := connect(t, m, "r", "writer", ReadWrite)
 		greedy, greedySocket := connect(t, m, "r", "greedy", ReadOnly)
 		honest, honestSocket := connect(t, m, "r", "honest", ReadOnly)
@@ -337,7 +337,7 @@ func TestShortMessagesDoNotOutgrowTheBudget(t *testing.T) {
 	const limit = 64 << 20
 	for _, list := range []string{"documentPatches", "ephemeralPatches"} {
 		b := budget.New(limit)
-		managed(t, Config{Budget: b}, func(t *testing.T, m *Manager) {
+		managed(t, within(b, Config{}), func(t *testing.T, m *Manager) {
 			grower, growing := connect(t, m, "r", "grower", ReadWrite)
 			editor, editing := connect(t, m, "r", "editor", ReadWrite)
 			const patch = `{"type":"patch","messageId":"m",%q:[{"%d":{"_exists":true,"t":%q}}]}`
@@ -356,4 +356,32 @@ func TestShortMessagesDoNotOutgrowTheBudget(t *testing.T) {
 			wantClosed(t, editing)
 		})
 	}
+}
+
+func within(b *budget.Budget, c Config) Config { return driver.Within(driver.NewEnv("", b), c) }
+
+// largeArchive has a room of 14 MiB under every id.
+type largeArchive struct{ Archive }
+
+func (largeArchive) LoadAfforded(_ context.Context, _ string, afford func(int) error) (*Snapshot, error) {
+	if err := afford(14 << 20); err != nil {
+		return nil, err
+	}
+	return ParseSnapshot([]byte(`{"timestamp":1,"state":{"k":{"_exists":true,"t":"` + strings.Repeat("x", 14<<20) + `"}}}`))
+}
+func (largeArchive) SaveProgress(context.Context, string, Progress) (*Snapshot, error) {
+	return nil, nil
+}
+func (largeArchive) Record() history.Record                           { return nil }
+func (largeArchive) DueCheck() func(context.Context, func(int) error) { return nil }
+
+func TestIdleRoomsAreReadBackWhileALoadWaitsForTheirMemory(t *testing.T) {
+	managed(t, within(budget.New(100<<20), Config{Storage: largeArchive{}}), func(t *testing.T, m *Manager) {
+		for _, id := range strings.Fields("a b c d e f") {
+			if _, err := m.Info(t.Context(), id); err != nil {
+				t.Fatalf("%s: %v", id, err)
+			}
+			pass(3 * time.Second)
+		}
+	})
 }

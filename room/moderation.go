@@ -33,13 +33,3 @@ type Measure = meta.Measure
 
 // ErrBadMeasure is wrapped by the error that says what is wrong with a [Measure], such as a role that the rules lack.
 var ErrBadMeasure = driver.ErrBadMeasure
-
-// Moderate implements [Moderator].
-func (m *Manager) Moderate(ctx context.Context, id string, measure Measure, d time.Duration) error {
-	return m.Driver().Moderate(ctx, id, measure, d)
-}
-
-// Measures implements [Moderator].
-func (m *Manager) Measures(ctx context.Context, id string) ([]Measure, error) {
-	return m.Driver().Measures(ctx, id)
-}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/observe/journal"
+	"github.com/weftsync/weft/internal/observe/trace"
 )
 
 // requestedState is the node state that was set on a manager.
@@ -61,7 +61,7 @@ func (m *Manager) SetState(s driver.NodeState) error {
 		s, m.nodeState.stop = driver.NodeDraining, cancel
 		m.tasks.Go(func() { m.drain(ctx) })
 	}
-	m.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "state set to " + string(requested)})
+	m.config.env.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "state set to " + string(requested)})
 	m.nodeState.refusing.Store(s == driver.NodeDraining)
 	m.nodeState.state = s
 	return nil
@@ -79,21 +79,21 @@ func (m single) Events(ctx context.Context, after string) ([]journal.Entry, erro
 	if m.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
-	return m.config.Journal.Events(ctx, after)
+	return m.config.env.Journal.Events(ctx, after)
 }
 
 func (m single) Trace(_ context.Context, room, after string) (frames []trace.Frame, next string, err error) {
 	if m.ctx.Err() != nil {
 		return nil, after, ErrClosed
 	}
-	if !m.tracer.Look(room) {
+	if !m.config.env.Tracer.Look(room) {
 		return nil, after, driver.ErrTraced
 	}
 	from, err := strconv.Atoi(after)
 	if err != nil {
 		from = -1
 	}
-	frames, number := m.tracer.Frames(room, from)
+	frames, number := m.config.env.Tracer.Frames(room, from)
 	return frames, strconv.Itoa(number), nil
 }
 

@@ -113,7 +113,7 @@ func (r *Room) flushChangesLocked() {
 
 // releaseResourcesLocked releases the budget and notice state of a closing room that has been saved.
 func (r *Room) releaseResourcesLocked() {
-	r.weight.Set(r.config.Budget, driver.Footprint{})
+	r.weight.Set(r.config.env.Memory, driver.Footprint{})
 	if r.config.Notices != nil {
 		r.config.Notices.Forget(r.id)
 	}

@@ -11,14 +11,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -73,7 +73,8 @@ type Room struct {
 
 	log             *wal.Writer   // nil without a write-ahead log
 	held            []heldMessage // oldest first
-	releasing       bool          // a task opens the gates
+	releasing       bool          // the log will open the gates; see gatedRooms
+	releasedAt      logState      // at the last release
 	drainTimedOutAt int64         // see drainGatesLocked
 
 	gone        atomic.Pointer[goneRoom] // nil unless the storage has returned ErrGone; set with mu held
@@ -99,12 +100,13 @@ func newRoom(m *Manager, id string, p *prepared) *Room {
 	r := &Room{
 		id: id, config: config, manager: m, log: p.log,
 		inbound:     m.inbound,
-		sending:     driver.Sending{Tracer: &m.tracer, Traffic: &m.stats.Traffic, Budget: config.Budget, MaxWaitingBytes: config.MaxWaitingBytes},
+		sending:     driver.Sending{Tracer: &m.config.env.Tracer, Traffic: &m.stats.Traffic, Budget: config.env.Memory, MaxWaitingBytes: config.MaxWaitingBytes},
 		state:       state,
-		mustResume:  needsResume(config.Storage, engine.DocumentOf(state).Timestamp()),
+		mustResume:  needsResume(config.storage, engine.DocumentOf(state).Timestamp()),
 		subscribers: map[string]*subscriber{},
 	}
-	r.diffs = driver.Diffs[*subscriber]{Budget: config.Budget, CPU: m.cpu, Go: m.tasks.Go, Send: r.sendDiff}
+	r.diffs = driver.Diffs[*subscriber]{Budget: config.env.Memory, CPU: m.cpu, Go: m.tasks.Go, Send: r.sendDiff}
+	r.diffs.Deflates = func(s *subscriber) bool { return driver.Deflates(s.Session) }
 	if m.config.PerRoom != nil && !m.sharesInbound(config) {
 		r.inbound = driver.NewInbound(m.ctx, m.inboundConfig(config))
 	}
@@ -188,7 +190,7 @@ func (r *Room) applyLocked(e *engine.Event) {
 	}
 	before := r.state.Version()
 	effects, err := r.tryApply(e)
-	if r.config.Spans != nil {
+	if r.config.env.Spans != nil {
 		r.applied = time.Now()
 	}
 	if err != nil {
@@ -232,6 +234,7 @@ func (r *Room) panickedLocked(session string, err error) {
 		r.config.Logger.Error("a message caused a panic in the room's engine; its sender is disconnected", "room", r.id, "session", session, "panic", err)
 	})
 	if s := r.subscribers[session]; s != nil {
+		r.settleLocked()
 		s.Socket.Close(wire.CloseInternal)
 		r.leaveLocked(s, engine.CauseClosed)
 	}
@@ -250,10 +253,13 @@ func (r *Room) tryApply(e *engine.Event) (effects []output.Effect, err error) {
 	engine.UseRules(r.state, rules.LoggedOf(r.manager.config.Rules))
 	before := r.state.Version()
 	if effects = r.state.Handle(e); r.state.Version() != before {
-		r.log.Append(engine.DocumentOf(r.state), r.state.Changes()) // before any client sees the change
+		r.log.Append(engine.DocumentOf(r.state), r.state.Changes()) // the gates keep the change from clients meanwhile
+	}
+	if e.Kind == engine.Asked || r.config.OnDocumentPatch != nil || len(r.state.Notices()) > 0 {
+		r.log.AwaitFolder() // no gate keeps it from the backend
 	}
 	if author, found := engine.Violations(r.state); found != nil {
-		driver.NoteViolations(r.manager.config.Rules, r.manager.config.Journal, r.id, author, found)
+		driver.NoteViolations(r.manager.config.Rules, r.manager.config.env.Journal, r.id, author, found)
 	}
 	if engine.Stale(r.state) {
 		r.manager.stats.staleEdits.Add(1)
@@ -306,6 +312,7 @@ func (r *Room) leaveLocked(s *subscriber, why engine.Cause) {
 func (r *Room) Snapshot() *Snapshot {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.log.AwaitFolder()
 	return r.state.Document().Snapshot()
 }
 
@@ -368,7 +375,7 @@ func (r *Room) regrant(id string, change Grant) error {
 }
 
 // Disconnect closes a session's socket and removes the session. It may return [ErrNoSession].
-// The client reconnects at once; to keep it out, use [Manager.Ban].
+// The client reconnects at once; to keep it out, use [Host]'s Ban.
 func (r *Room) Disconnect(id string, c protocol.Close) error {
 	return r.disconnect(id, driver.Kick(c), engine.CauseKicked)
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 )
 
 // Storage persists rooms. Its methods are safe for concurrent use; calls for the same room are
@@ -68,12 +69,12 @@ var saveBackoff = flow.Backoff{First: time.Second, Max: 30 * time.Second}
 
 func (s *saver) init(r *Room) {
 	s.room, s.behind.Changes.Node = r, &r.manager.stats.changeBytes
-	s.behind.Changes.MemoryLimit = r.config.Budget.Limit()
+	s.behind.Changes.MemoryLimit = r.config.env.Memory.Limit()
 	s.busy = flow.NewSemaphore(1)
 	if d := engine.DocumentOf(r.state); d.SkipsAhead() {
 		s.resumed = d.Timestamp()
 	}
-	if _, s.archived = r.config.Storage.(Archive); s.archived || r.log != nil {
+	if s.archived = r.config.storage.Archive != nil; s.archived || r.log != nil {
 		r.state.KeepChanges()
 	}
 }
@@ -200,11 +201,16 @@ func (s *saver) save(ctx context.Context, slots *flow.Limit, leaving bool) error
 		return err
 	}
 	defer slots.Release(job)
+	// A save must not wait, or the history might get a gap. It takes the snapshot's JSON, and the changes before and after compression.
+	ask := budget.Ask{Class: budget.GoesAhead, For: budget.Work, Bytes: size + 2*changes}
 	if leaving {
-		defer r.config.Budget.Yield(ctx, size)()
-	} else { // it must not wait, or the history might get a gap
-		defer r.config.Budget.Occupy(size + 2*changes)() // the snapshot's JSON, and the changes before and after compression
+		ask.Class, ask.Bytes = budget.Yields, size
 	}
+	grant, err := r.config.env.Memory.Acquire(ctx, ask)
+	if err != nil {
+		return err
+	}
+	defer grant.Release()
 	if err := s.busy.Acquire(ctx); err != nil {
 		return err
 	}
@@ -251,7 +257,7 @@ func (s *saver) write(ctx context.Context, leaving bool) (p Progress, at revisio
 		r.mu.Unlock()
 		saved := r.log.Checkpoint(p.Snapshot, position)
 		var ahead *Snapshot
-		if to, ok := r.config.Storage.(Archive); ok {
+		if to := r.config.storage.Archive; to != nil {
 			ahead, err = r.manager.archive(ctx, to, r.id, p)
 		} else if r.gone.Load() == nil {
 			err = r.config.Storage.Save(ctx, r.id, p.Snapshot)
@@ -273,7 +279,7 @@ func (s *saver) write(ctx context.Context, leaving bool) (p Progress, at revisio
 // says.
 func (s *saver) finished(p Progress, at revision, took time.Duration, err error) {
 	r, log := s.room, s.room.config.Logger
-	r.manager.config.Journal.Saved(r.id, took, err)
+	r.manager.config.env.Journal.Saved(r.id, took, err)
 	last := s.failure.Load()
 	if err == nil {
 		s.succeeded(p, at, took)

@@ -6,7 +6,7 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/observe/trace"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -35,11 +35,18 @@ func (s *localSession) Leave()                     { s.room.leave(s.subscriber, 
 func (s *localSession) LeaveFor(why engine.Cause)  { s.room.leave(s.subscriber, why) }
 func (s *localSession) Info() (SessionInfo, error) { return s.room.Session(s.subscriber.Session) }
 
+// Settle implements [driver.Settles].
+func (s *localSession) Settle() {
+	s.room.mu.Lock()
+	defer s.room.mu.Unlock()
+	s.room.settleLocked()
+}
+
 // MovingCursors tells the socket's pacer how crowded the room is.
 func (s *localSession) MovingCursors() int { return s.room.cursors.Moving() }
 
 func (s *localSession) Receive(text []byte) {
-	s.room.manager.tracer.Note(s.room.id, s.subscriber.Session, trace.In, text)
+	s.room.manager.config.env.Tracer.Note(s.room.id, s.subscriber.Session, trace.In, text)
 	if taken := s.room.inbound.Receive(s, &s.subscriber.Intake, text); s.mustHold {
 		s.mustHold = false
 		s.hold(taken)

@@ -41,8 +41,8 @@ import (
 //	Since(earlier *Snapshot) json.RawMessage // the patches that turn earlier into this state
 //	Replay([]Change) (*Snapshot, error)      // the state after consecutive changes
 //
-// The other methods serve Weft's own packages, and an embedder needs none of them: AsRead, Document, Extras,
-// Forget, Forgotten, Noticed, Pages, Record, Resume, Unreported, WithBooleanExists, WithChanged, WithExtras,
+// The other methods serve Weft's own packages, and an embedder needs none of them: AsRead, Slabs, Document, Extras,
+// Forget, Forgotten, Noticed, Record, Resume, Unreported, WithBooleanExists, WithChanged, WithExtras,
 // WithRecord, WithWritten, WithWrittenOf, WithoutNotices and Written.
 type Snapshot = document.Snapshot
 

@@ -3,20 +3,20 @@ package room
 import (
 	"time"
 
-	"github.com/weftsync/weft/internal/span"
+	"github.com/weftsync/weft/internal/observe/trace"
 )
 
 // recordLocked records the spans of an edit that has changed the document, and has just been sent.
 func (r *Room) recordLocked(session string, e timedEdit) {
 	now := time.Now()
-	s := span.Span{Trace: span.Of(r.id, e.timestamp, uint64(e.receivedAt.UnixNano())), Room: r.id, Session: session}
-	record := func(name span.Name, began, ended time.Time) {
+	s := trace.Span{Trace: trace.IDOf(r.id, e.timestamp, uint64(e.receivedAt.UnixNano())), Room: r.id, Session: session}
+	record := func(name trace.Name, began, ended time.Time) {
 		s.Name, s.Began, s.Ended = name, began, ended
-		r.config.Spans.Record(s)
+		r.config.env.Spans.Record(s)
 	}
-	record(span.Edit, e.receivedAt, now)
-	record(span.Apply, e.receivedAt, e.applied)
+	record(trace.Edit, e.receivedAt, now)
+	record(trace.Apply, e.receivedAt, e.applied)
 	if len(r.order) > 1 {
-		record(span.Broadcast, e.applied, now)
+		record(trace.Broadcast, e.applied, now)
 	}
 }

@@ -51,7 +51,7 @@ func (r *Room) timeLocked(s *subscriber, e timedEdit) {
 func (r *Room) observeLocked(s *subscriber, e timedEdit) {
 	changed := e.timestamp != 0
 	r.config.Timings.patched(time.Since(e.receivedAt), changed && len(r.order) > 1)
-	if changed && r.config.Spans != nil {
+	if changed && r.config.env.Spans != nil {
 		r.recordLocked(s.Session, e)
 	}
 }

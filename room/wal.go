@@ -9,12 +9,13 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 )
 
 // WALInStorage is the [Config.WAL] that keeps the log in the storage itself: in a subfolder of a data folder or of
@@ -42,11 +43,11 @@ type nodeLog struct {
 func (n *nodeLog) start(m *Manager) {
 	n.manager, n.opening, n.opened = m, flow.NewSemaphore(1), make(chan struct{})
 	n.restored = make(chan struct{}, 1)
-	if info := wal.StorageInfoOf(m.config.Storage); m.config.WAL == "" && info.Segments == nil && info.Place == "" {
+	if info := m.config.storage.Log(); m.config.WAL == "" && info.Segments == nil && info.Place == "" {
 		n.ready.Store(true)
 		return
 	}
-	if _, err := placeOf(m.config.WAL, wal.StorageInfoOf(m.config.Storage)); err != nil {
+	if _, err := placeOf(m.config.WAL, m.config.storage.Log()); err != nil {
 		n.configErr = &ConfigError{Field: "room.Config.WAL", Problem: fmt.Errorf("cannot be used: %w", err)}
 	}
 	m.tasks.Go(func() {
@@ -91,7 +92,7 @@ func (n *nodeLog) open(ctx context.Context) error {
 
 func (n *nodeLog) openLog(ctx context.Context) (log *wal.Log, err error) {
 	c := &n.manager.config
-	info := wal.StorageInfoOf(c.Storage)
+	info := c.storage.Log()
 	place, err := placeOf(c.WAL, info)
 	if err != nil {
 		return nil, err
@@ -134,8 +135,9 @@ func (n *nodeLog) configAt(place string, info wal.StorageInfo) wal.Config {
 	}
 	c := &n.manager.config
 	config := wal.Config{
-		StorageInfo: info, Logger: c.Logger, Memory: c.Budget.Limit() / replayShare, SharesDisk: place == wal.InStorage,
+		StorageInfo: info, Logger: c.Logger, Memory: c.env.Memory.Limit() / replayShare, SharesDisk: place == wal.InStorage,
 		RequestCheckpoint: n.expedite, Resume: n.resume, SaveAll: n.saveAll, HasSaves: n.hasSaves,
+		Advanced: n.manager.gated.release, Pause: func() time.Duration { return n.manager.logPause() },
 	}
 	if c.Timings.WALSync != nil {
 		config.Synced = c.Timings.WALSync.Observe
@@ -177,8 +179,8 @@ func (n *nodeLog) saveAll(ctx context.Context) {
 
 // hasSaves reports whether the storage is known to contain the given saves.
 func (n *nodeLog) hasSaves(ctx context.Context, saves []wal.Save) bool {
-	archive, ok := n.manager.config.Storage.(Archive)
-	if !ok || len(saves) == 0 {
+	archive := n.manager.config.storage.Archive
+	if archive == nil || len(saves) == 0 {
 		return len(saves) == 0
 	}
 	var ids []string
@@ -320,8 +322,8 @@ func (n *nodeLog) load(ctx context.Context, c *Config, id string, stored *Snapsh
 		return nil, wal.Replayed{}, err
 	}
 	defer memory.Release()
-	w, r, err := log.Load(ctx, id, stored, wal.StorageInfoOf(c.Storage).Files)
-	if _, keepsChanges := c.Storage.(Archive); err == nil && r.Changed && keepsChanges && memory.Scarce {
+	w, r, err := log.Load(ctx, id, stored, c.storage.Log().Files)
+	if err == nil && r.Changed && c.storage.Archive != nil && memory.Scarce {
 		r.Changed = n.checkpoint(ctx, id, w, r) != nil // the live room repeats a failed save, and reports it
 	}
 	return w, r, err
@@ -346,17 +348,17 @@ func (n *nodeLog) saveReplayed(ctx context.Context, id string, r wal.Replayed) (
 	c := n.manager.configOf(id)
 	ctx, cancel := context.WithTimeout(ctx, c.StorageTimeout)
 	defer cancel()
-	switch to := c.Storage.(type) {
-	case nil:
+	switch to := c.storage.Archive; {
+	case c.Storage == nil:
 		return nil
-	case Archive:
+	case to != nil:
 		ahead, err := to.SaveProgress(ctx, id, Progress{Snapshot: r.Snapshot, Changes: r.Changes})
 		if ahead != nil {
 			return errors.New("someone else has written the room to the archive")
 		}
 		return err
 	default:
-		if err := to.Save(ctx, id, r.Snapshot); !errors.Is(err, ErrGone) {
+		if err := c.Storage.Save(ctx, id, r.Snapshot); !errors.Is(err, ErrGone) {
 			return err
 		}
 		return nil

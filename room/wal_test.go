@@ -12,23 +12,21 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/internal/wire"
 )
 
 // database is a storage with a table for the log.
 type database struct {
-	filestore.InMemory // like one of Weft's own storages
 	fakeStorage
 	table
-	wal.Housed
 }
 
-func newDatabase() *database {
-	d := new(database)
-	d.Housed = wal.NewHoused(func(string) wal.StorageInfo { return wal.StorageInfo{Segments: &d.table} })
-	return d
+func newDatabase() *database { return new(database) }
+
+func (d *database) Traits() storage.Traits {
+	return storage.Traits{Loss: storage.Total, Log: func() wal.StorageInfo { return wal.StorageInfo{Segments: &d.table} }}
 }
 
 // afterKill returns the database as the next process would find it.

@@ -9,7 +9,6 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/wire"
-	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -17,14 +16,9 @@ import (
 func (m *Manager) archive(ctx context.Context, to Archive, id string, p Progress) (ahead *Snapshot, err error) {
 	ahead, err = to.SaveProgress(ctx, id, p)
 	if check := to.DueCheck(); check != nil {
-		m.tasks.Go(func() { driver.Check(m.ctx, check, m.config.Budget, m.config.Limits.MaxDocumentBytes) })
+		m.tasks.Go(func() { driver.Check(m.ctx, check, m.config.env.Memory, m.config.Limits.MaxDocumentBytes) })
 	}
 	return ahead, err
-}
-
-// rollbacks is an [Archive] that notices when its store goes back in time.
-type rollbacks interface {
-	Rollbacks(writebehind.Notify) writebehind.Rollbacks
 }
 
 // markAllChanged marks every room in memory as changed, so that it is saved again.

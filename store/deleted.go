@@ -10,8 +10,8 @@ import (
 	"strconv"
 
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/internal/roomfile"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/room"
 )
 
@@ -84,7 +84,7 @@ func (f *File) peek(ctx context.Context, path string) (*room.Snapshot, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot be read: %w", path, err)
 	}
-	s, _ := roomfile.ParseStored(text) // nothing could be restored from a malformed file
+	s, _ := storage.ParseStoredRoom(text) // nothing could be restored from a malformed file
 	return s, nil
 }
 
@@ -131,7 +131,7 @@ func (f *File) moveToDeleted(ctx context.Context, id string, erased int64, path 
 	if err := marker.Close(); err != nil {
 		return err
 	}
-	from, to := filestore.Of(f).Room(id, erased), filestore.Of(filesIn(dir, f)).Room(id, erased)
+	from, to := f.roomFiles.Room(id, erased), filesIn(dir, f).Room(id, erased)
 	uploads, err := from.All(ctx)
 	if err != nil {
 		return err

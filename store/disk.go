@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/weftsync/weft/internal/osfile"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
+	"github.com/weftsync/weft/internal/storage/osfile"
 )
 
 const (

@@ -12,9 +12,10 @@ import (
 	"syscall"
 
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/osfile"
-	"github.com/weftsync/weft/internal/roomfile"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/filestore"
+	"github.com/weftsync/weft/internal/storage/osfile"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/room"
 )
 
@@ -82,17 +83,15 @@ var errLocked = errors.New("locked")
 // Only one process may use a folder at a time. NewFile locks .weft.lock and records in it that the
 // folder is in use.
 type File struct {
-	housed // lets Weft's own packages find the write-ahead log
-	withFiles
-
 	// fixed after construction
-	dir      string
-	absolute string      // of dir
-	info     fs.FileInfo // of dir
-	lock     *os.File
-	disk     disk
-	spareFD  spareFD
-	logInfo  wal.StorageInfo // as the previous process left it
+	roomFiles *filestore.Store
+	dir       string
+	absolute  string      // of dir
+	info      fs.FileInfo // of dir
+	lock      *os.File
+	disk      disk
+	spareFD   spareFD
+	logInfo   wal.StorageInfo // as the previous process left it
 
 	notes []string // see Notes
 
@@ -112,7 +111,12 @@ type File struct {
 	lost    bool               // some changes were never passed to Save
 }
 
-// HasSpace implements [driver.Spacious]. It keeps 5% of the disk free for existing rooms.
+// Traits describes the storage to Weft's own packages.
+func (f *File) Traits() storage.Traits {
+	return storage.Traits{Self: f, Kind: storage.Folder, Loss: storage.Marked, Files: f.roomFiles, Log: f.walInfo}
+}
+
+// HasSpace reports whether there is space for more bytes. It keeps 5% of the disk free for existing rooms.
 func (s *File) HasSpace(bytes int64) bool { return osfile.HasSpace(s.dir, bytes) }
 
 // NewFile opens a folder of rooms, creating it if necessary. It locks the folder, checks that it is
@@ -124,8 +128,7 @@ func NewFile(dir string) (*File, error) {
 		return nil, errors.New("the data folder has no name")
 	}
 	f := &File{dir: dir}
-	f.housed = wal.NewHoused(f.walInfo)
-	f.withFiles = filesIn(dir, f)
+	f.roomFiles = filesIn(dir, f)
 	f.disk = osDisk.with(&f.spareFD)
 	f.spareFD.restore()
 	if err := f.open(); err != nil {
@@ -266,7 +269,7 @@ func (f *File) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s cannot be read: %w", path, err)
 		}
-		s, err := roomfile.ParseStored(text)
+		s, err := storage.ParseStoredRoom(text)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}

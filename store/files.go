@@ -9,18 +9,13 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/folder"
 )
 
 // filesName is the folder in a data folder that has the rooms' files. Releases without files ignore it.
 const filesName = ".weft.files"
-
-type (
-	withFiles     = filestore.Holder
-	filesInMemory = filestore.InMemory //nolint:unused // filestore.Of finds it
-)
 
 // fileObjects keeps the objects of files as a folder archive would. Its folder is created by the first upload.
 type fileObjects struct {
@@ -30,8 +25,8 @@ type fileObjects struct {
 	opened atomic.Pointer[folder.Backend]
 }
 
-func filesIn(dataDir string, owner *File) withFiles {
-	return filestore.NewHolder(filestore.New(&fileObjects{dir: filepath.Join(dataDir, filesName), owner: owner}))
+func filesIn(dataDir string, owner *File) *filestore.Store {
+	return filestore.NewLocal(&fileObjects{dir: filepath.Join(dataDir, filesName), owner: owner})
 }
 
 // removeUnfinishedPieces removes what a crash has left of uploads, so that no erasure can miss it.

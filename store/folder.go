@@ -13,8 +13,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/roomfile"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/filestore"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/room"
 )
 
@@ -25,7 +26,7 @@ import (
 // In a published server's folder, a room's id is the file name without ".json". A file may also be
 // in a subfolder, which supplies the part of the id before a slash.
 type Folder struct {
-	withFiles
+	roomFiles *filestore.Store
 
 	dir     string
 	lock    *os.File          // nil: no File has ever used the folder
@@ -40,7 +41,7 @@ type Folder struct {
 // OpenFolder opens a folder and locks out any File until the Folder is closed. Errors are sentences
 // that name the folder, and wrap [ErrInUse] if it is already locked.
 func OpenFolder(dir string) (*Folder, error) {
-	f := &Folder{withFiles: filesIn(dir, nil), dir: dir, log: new(wal.Tails)}
+	f := &Folder{roomFiles: filesIn(dir, nil), dir: dir, log: new(wal.Tails)}
 	if err := f.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("the folder %q cannot be read: %w", dir, err), f.Close())
 	}
@@ -66,13 +67,13 @@ func OpenRoomFile(path string) (*Folder, error) {
 	}
 	target, err := filepath.EvalSymlinks(path)
 	if errors.Is(err, fs.ErrNotExist) && isOnlyLogged(log, id) {
-		return &Folder{withFiles: filesIn(dir, nil), log: log, logged: []string{id}}, nil
+		return &Folder{roomFiles: filesIn(dir, nil), log: log, logged: []string{id}}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the file %q cannot be read: %w", path, err)
 	}
 	files := map[string]string{id: filepath.Base(target)}
-	return &Folder{withFiles: filesIn(dir, nil), log: log, dir: filepath.Dir(target), files: files, unclean: isLogMissing(filepath.Clean(dir))}, nil
+	return &Folder{roomFiles: filesIn(dir, nil), log: log, dir: filepath.Dir(target), files: files, unclean: isLogMissing(filepath.Clean(dir))}, nil
 }
 
 func (f *Folder) open() error {
@@ -161,6 +162,9 @@ func (f *Folder) Rooms() []string {
 	return slices.Compact(ids)
 }
 
+// Traits describes the storage to Weft's own packages.
+func (f *Folder) Traits() storage.Traits { return storage.Traits{Files: f.roomFiles} }
+
 // NotAllSaved reports whether the last process exited without saving all rooms, or without
 // recording that it had, and left no whole write-ahead log. For a view of one file, it reports
 // only that the log of such a process is missing.
@@ -169,7 +173,7 @@ func (f *Folder) NotAllSaved() bool { return f.unclean }
 // Load reads a room. It returns nil, nil if the room does not exist or was deleted. Errors name the
 // file and are the same as for [File.Load].
 func (f *Folder) Load(ctx context.Context, id string) (*room.Snapshot, error) {
-	s, err := f.load(ctx, id, roomfile.ParseStored)
+	s, err := f.load(ctx, id, storage.ParseStoredRoom)
 	if s != nil && s.Deleted() {
 		return nil, nil
 	}
@@ -179,7 +183,7 @@ func (f *Folder) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 // LoadStored is like Load, but also returns what is kept of a deleted room. It is for copying
 // rooms, and so refuses every file without a document.
 func (f *Folder) LoadStored(ctx context.Context, id string) (*room.Snapshot, error) {
-	return f.load(ctx, id, roomfile.Parse)
+	return f.load(ctx, id, storage.ParseRoomFile)
 }
 
 func (f *Folder) load(ctx context.Context, id string, parse func([]byte) (*room.Snapshot, error)) (*room.Snapshot, error) {

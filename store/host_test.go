@@ -33,3 +33,18 @@ func TestManagerImplementsHost(t *testing.T) {
 		})
 	}
 }
+
+func TestEvictedRoomIsDescribedAsBefore(t *testing.T) {
+	files, err := store.NewFile(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = files.Close() })
+	for name, storage := range map[string]room.Storage{"memory": &store.Memory{}, "files": files} {
+		t.Run(name, func(t *testing.T) {
+			m := room.NewManager(room.Config{Storage: storage})
+			t.Cleanup(func() { _ = m.CloseAll(context.Background(), protocol.CloseNormal) })
+			hosttest.RunIdle(t, []room.Host{m}, hosttest.Evicting(t, m))
+		})
+	}
+}

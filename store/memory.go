@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/room"
 )
 
@@ -18,10 +20,19 @@ import (
 // It stores the snapshots themselves. They are immutable and share memory with the live room, so a
 // save costs one map entry regardless of the room's size.
 type Memory struct {
-	filesInMemory //nolint:unused // filestore.Of finds it
-
 	mu    sync.Mutex
 	rooms map[string]*room.Snapshot
+	files *filestore.Store
+}
+
+// Traits describes the storage to Weft's own packages.
+func (m *Memory) Traits() storage.Traits {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.files == nil {
+		m.files = filestore.InMemory()
+	}
+	return storage.Traits{Self: m, Kind: storage.Memory, Loss: storage.Total, Files: m.files}
 }
 
 // Load returns the snapshot last saved, or nil and no error if there is none.

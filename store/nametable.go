@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/cases"
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/weftsync/weft/internal/osfile"
+	"github.com/weftsync/weft/internal/storage/osfile"
 )
 
 // nameTable prevents collisions between file names that the file system treats as equal, as those of macOS and Windows

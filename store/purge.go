@@ -7,11 +7,9 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-
-	"github.com/weftsync/weft/internal/filestore"
 )
 
-// Purge implements [driver.Purger]. It removes the room's file under the published server's name, one that
+// Purge removes the earlier copies of an erased room. It removes the room's file under the published server's name, one that
 // [UndoRenames] has moved out of the way, and what [File.KeepDeleted] has kept. It leaves the file that Save writes.
 func (f *File) Purge(ctx context.Context, id string) error {
 	if err := f.begin(ctx); err != nil {
@@ -46,7 +44,7 @@ func (f *File) purge(ctx context.Context, id string, erased int64) error {
 		if err := f.removeDurably(path); err != nil {
 			return err
 		}
-		if err := filestore.Of(filesIn(dir, f)).Erase(ctx, id, math.MaxInt64); err != nil {
+		if err := filesIn(dir, f).Erase(ctx, id, math.MaxInt64); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/osfile"
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/room"
 )
 

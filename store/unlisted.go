@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 )
 
 // isOwn reports whether a name directly in a folder is one that Weft keeps beside the rooms.

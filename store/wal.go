@@ -7,10 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 )
-
-type housed = wal.Housed
 
 // readWALInfo finds out where a folder's write-ahead log is. last is the content of its lock file.
 func readWALInfo(dir string, last usage) wal.StorageInfo {
@@ -28,7 +26,7 @@ func readWALInfo(dir string, last usage) wal.StorageInfo {
 }
 
 // walInfo tells a [room.Manager] where its write-ahead log may be.
-func (f *File) walInfo(string) wal.StorageInfo {
+func (f *File) walInfo() wal.StorageInfo {
 	logInfo := f.logInfo
 	logInfo.Segments = logIn(f.dir) // opening a log takes ownership of its Segments
 	logInfo.SetPlace = f.setPlace

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // Page is a browser's page in a room. It keeps no copy of the document, so it neither reconnects nor resends.

@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -72,18 +73,20 @@ func Accept(ctx context.Context, o AcceptOptions) *Connection {
 		HandshakeTimeout: o.HandshakeTimeout, TokenGrace: o.TokenGrace,
 		MaxMessageBytes: o.MaxMessageBytes, MaxQueueBytes: o.MaxQueueBytes, Logger: o.Logger,
 	}.withDefaults()
+	if o.Server != nil {
+		config.env = o.Server.config.env
+	} else if config.env = driverOf(o.Rooms).Env; config.env == nil {
+		config.env = driver.NewEnv("", nil)
+	}
 	q := &queuedSocket{socket: o.Socket, bound: config.MaxQueueBytes}
 	ctx, cancel := context.WithTimeout(ctx, config.HandshakeTimeout)
 	c := &Connection{ready: make(chan struct{}), cancel: cancel}
 	admitter := newAdmitter(&config)
-	if o.Server != nil {
-		admitter.load = o.Server.load
-	}
 	c.client.init(admitter, q, &c.tasks)
 	q.client = c
 	accepted.add(&c.client)
 	if o.Server != nil {
-		c.external, q.budget = &externalConn{server: o.Server, conn: c, left: make(chan struct{})}, o.Server.config.Budget
+		c.external, q.budget = &externalConn{server: o.Server, conn: c, left: make(chan struct{})}, config.env.Memory
 	}
 	o.Request = admitter.withoutForeignCookies(o.Server, o.Request)
 	u, err := url.Parse(o.URL)

@@ -36,8 +36,7 @@ func (c *client) outdated() bool {
 		return c.old.Load()&refreshSent != 0
 	}
 	if c.old.Or(countedAsOld)&countedAsOld == 0 {
-		host := driverOf(c.rooms)
-		driver.NoteViolations(c.rules, host.Journal, c.target.room, c.target.client, []rules.Violation{{Rule: rules.OldestBuild}})
+		driver.NoteViolations(c.rules, c.env.Journal, c.target.room, c.target.client, []rules.Violation{{Rule: rules.OldestBuild}})
 	}
 	if !set.Report && c.old.Or(refreshSent)&refreshSent == 0 {
 		c.greeting.socket.Send(wire.VersionMismatch()) // ahead of what the greeting holds
@@ -53,7 +52,7 @@ func (c *client) checkBuild() {
 	}
 }
 
-// accepted checks the clients of [Accept] when their rules are replaced, as the pinger does for a server's
+// accepted checks the clients of [Accept] when their rules are replaced, as the upkeep does for a server's
 // own. They share nothing but their rules, so it is global.
 var accepted = buildWatches{of: map[*rules.Rules]*buildWatch{}}
 

@@ -1,7 +1,6 @@
 package wsconn
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -13,10 +12,9 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/driver/pacing"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/overload"
-	"github.com/weftsync/weft/internal/pacing"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
@@ -31,13 +29,11 @@ type admitter struct {
 	log        *slog.Logger
 	refusals   *refusalLedger
 	rules      *rules.Rules // those of the rooms; may be nil
-	load       *overload.Gauge
+	env        *driver.Env
 }
 
 func newAdmitter(c *Config) *admitter {
-	host := driverOf(c.Rooms)
-	load := cmp.Or(host.Load, new(overload.Gauge))
-	return &admitter{c.Rooms, c.Authorizer, c.TokenGrace, c.MaxMessageBytes, c.Logger, newRefusalLedger(c), host.Rules, load}
+	return &admitter{c.Rooms, c.Authorizer, c.TokenGrace, c.MaxMessageBytes, c.Logger, newRefusalLedger(c), driverOf(c.Rooms).Rules, c.env}
 }
 
 // client is the socket-independent half of a connection: it is authorized, joins its room, and
@@ -69,7 +65,7 @@ func (e *errAuthorization) Unwrap() error { return e.err }
 
 func (c *client) init(e *admitter, socket room.Socket, tasks *sync.WaitGroup) {
 	c.admitter, c.greeting, c.tasks, c.id = e, newGreeting(socket), tasks, driver.NewSessionID()
-	c.pacer = &pacing.Pacer{Socket: c.greeting, Load: e.load, Tasks: tasks}
+	c.pacer = &pacing.Pacer{Socket: c.greeting, Load: e.env.Load, Tasks: tasks}
 }
 
 // authorize asks the authorizer for a grant. r is nil if the client is already connected.
@@ -178,6 +174,13 @@ func (c *client) leave(why engine.Cause) (first bool) {
 	return first
 }
 
+// settle comes before a close that does not come from the room; see [driver.Settles].
+func (c *client) settle() {
+	if s, ok := c.inRoom().(driver.Settles); ok {
+		s.Settle()
+	}
+}
+
 // inRoom returns the session, or nil if there is none yet.
 func (c *client) inRoom() room.Session {
 	c.mu.Lock()
@@ -211,6 +214,7 @@ func (c *client) expireLocked(at time.Time) {
 	c.tasks.Add(1)
 	c.expiry = time.AfterFunc(left+c.grace, func() {
 		defer c.tasks.Done()
+		c.settle()
 		c.greeting.Close(wire.CloseTokenExpired)
 	})
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/gobwas/ws"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/wsconn"
@@ -137,7 +137,7 @@ func TestEarlySafari15GetsNoCompression(t *testing.T) {
 func TestCompressedMessagesArrive(t *testing.T) {
 	const limit = 300_000
 	b := newBudget(1 << 30)
-	c, g := connectCompressing(t, wsconn.Config{MaxMessageBytes: limit, Budget: b})
+	c, g := connectCompressing(t, wsconn.WithBudget(b, wsconn.Config{MaxMessageBytes: limit}))
 	const hello, final = "\xf2\x48\xcd\xc9\xc9\x07\x00", "\xf3\x48\xcd\xc9\xc9\x07\x00" // RFC 7692, 7.2.3
 	for data, want := range map[string]string{
 		"": "", "\x00": "", hello: "Hello", final: "Hello", final + "\x00": "Hello",
@@ -182,7 +182,7 @@ func TestBadCompressedMessages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBudget(1 << 30)
-			c, g := connectCompressing(t, wsconn.Config{MaxMessageBytes: limit, Budget: b})
+			c, g := connectCompressing(t, wsconn.WithBudget(b, wsconn.Config{MaxMessageBytes: limit}))
 			c.raw(bad.script)
 			if code, reason, err := c.closeReason(); code != bad.code || len(g.got) > 0 {
 				t.Fatalf("close %d %q, %v, after %d messages; want %d", code, reason, err, len(g.got), bad.code)
@@ -214,7 +214,7 @@ func TestRateLimitCountsInflatedBytes(t *testing.T) {
 
 func TestLargeFramesAreCompressedOnce(t *testing.T) {
 	rooms, b := newFakeRooms(), newBudget(1<<30)
-	server := newServer(t, wsconn.Config{Rooms: rooms, Compression: true, Budget: b})
+	server := newServer(t, wsconn.WithBudget(b, wsconn.Config{Rooms: rooms, Compression: true}))
 	text := shapes(700_000)
 	large := wire.NewFrame([]byte(text))
 	send := func(lines ...string) *client {

@@ -11,9 +11,9 @@ import (
 	"github.com/gobwas/ws"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/driver/pacing"
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/internal/pacing"
-	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/internal/transport/rawtcp"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -29,15 +29,15 @@ type conn struct {
 	// owned by the reader
 	in reader
 
-	// read by the pinger; times are nanoseconds since server start
-	lastRead   atomic.Int64 // when data last arrived
-	lastPing   atomic.Int64
-	pingSent   atomic.Int64 // plus one; 0: no ping is outstanding
-	writeSince atomic.Int64 // plus one; 0: no write is in progress
-	grown      atomic.Bool  // the current reader goroutine has handled a message
-	handling   atomic.Bool  // not reading: a message is being handled or waits for memory
-	partial    atomic.Int64 // bytes received of an incomplete message
-	written    atomic.Int64 // bytes
+	// read by the upkeep; times are nanoseconds since server start
+	lastRead      atomic.Int64 // when data last arrived
+	lastPing      atomic.Int64
+	pongAwaitedAt int64        // since when the answer to a ping counts as late; owned by the upkeep; 0: none is awaited
+	writeSince    atomic.Int64 // plus one; 0: no write is in progress
+	grown         atomic.Bool  // the current reader goroutine has handled a message
+	handling      atomic.Bool  // not reading: a message is being handled or waits for memory
+	partial       atomic.Int64 // bytes received of an incomplete message
+	written       atomic.Int64 // bytes
 
 	// tasks are the writer, the gathering timer and the closer; the reader
 	// waits for them before it ends.
@@ -52,7 +52,7 @@ type conn struct {
 	closing     bool            // the close frame is queued; nothing may follow it
 	isDrained   bool
 	abortReason uint8 // the closeReason passed to abort; 0: not aborted
-	deflates    bool  // fixed when the connection opens: permessage-deflate is in use
+	deflates    bool  // fixed: permessage-deflate is in use
 
 	givenUp atomic.Bool // the rest of the incomplete message is discarded; it needs no lock, and is placed here to use struct padding
 }

@@ -166,7 +166,7 @@ func (c *Connection) OnMessage(text []byte) {
 		return
 	}
 	turn, ok := c.external.reserveHandling(text)
-	defer turn.Free()
+	defer turn.Release()
 	if !ok {
 		return
 	}

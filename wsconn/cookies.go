@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/internal/sameorigin"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
+	"github.com/weftsync/weft/internal/transport/web"
 )
 
 // acceptCookieWarning stands in for a server's cookieWarning where [Accept] has no server.
@@ -26,7 +26,7 @@ func readsCookies(a authz.Authorizer) bool {
 // withoutForeignCookies returns the request that the authorizer may see. A browser adds the user's cookies whichever site
 // opens the socket, so those of another origin count only if the server has a list of origins. s and r may be nil.
 func (e *admitter) withoutForeignCookies(s *Server, r *http.Request) *http.Request {
-	if r == nil || r.Header.Get("Origin") == "" || !hasCookies(r) || sameorigin.Is(r) {
+	if r == nil || r.Header.Get("Origin") == "" || !hasCookies(r) || web.IsSameOrigin(r) {
 		return r
 	}
 	if s != nil && s.config.AllowedOrigins != nil {
@@ -34,7 +34,7 @@ func (e *admitter) withoutForeignCookies(s *Server, r *http.Request) *http.Reque
 	}
 	warning, spelling := &acceptCookieWarning, setting.Spelling{}
 	if s != nil {
-		warning, spelling = &s.cookieWarning, s.config.Spelling
+		warning, spelling = &s.cookieWarning, s.config.env.Spelling
 	}
 	if readsCookies(e.authorizer) {
 		warning.Do(func() {

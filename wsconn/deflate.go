@@ -9,11 +9,11 @@ import (
 	"weak"
 
 	"github.com/gobwas/ws"
-	"github.com/klauspost/compress/flate"
 
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/memory/pieces"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // deflater compresses each large frame once, however many sockets send it.
@@ -29,42 +29,35 @@ type deflater struct {
 
 // deflated is the compressed copy of a frame.
 type deflated struct {
-	once sync.Once
-	wire []byte // nil if it would not be shorter
+	once  sync.Once
+	frame []byte // nil if it would not be shorter
 }
 
 const (
 	// deflatePiece is how much text is compressed per slot.
 	deflatePiece = 256 << 10
-	// flushMark ends a flushed deflate stream. It is left off the end of a message.
-	flushMark = "\x00\x00\xff\xff"
 	// compressedBit is RSV1 in [ws.Header.Rsv].
 	compressedBit = 4
 )
 
-var compressors = sync.Pool{New: func() any {
-	w, _ := flate.NewWriter(nil, flate.BestSpeed) // the level is valid
-	return w
-}}
-
 // copyOf returns the compressed copy of a text frame, or nil if compressing gains nothing. It
 // blocks until the copy exists.
-func (d *deflater) copyOf(wire []byte) []byte {
-	key := weak.Make(&wire[0])
+func (d *deflater) copyOf(frame []byte) []byte {
+	key := weak.Make(&frame[0])
 	entry, known := d.copies.LoadOrStore(key, new(deflated))
 	if !known {
-		runtime.AddCleanup(&wire[0], d.copies.Delete, any(key))
+		runtime.AddCleanup(&frame[0], d.copies.Delete, any(key))
 	}
 	made := entry.(*deflated)
-	made.once.Do(func() { made.wire = d.compress(wire) })
-	return made.wire
+	made.once.Do(func() { made.frame = d.compress(frame) })
+	return made.frame
 }
 
-func (d *deflater) compress(wire []byte) []byte {
-	h, _ := ws.ReadHeader(bytes.NewReader(wire)) // the server made it
+func (d *deflater) compress(frame []byte) []byte {
+	h, _ := ws.ReadHeader(bytes.NewReader(frame)) // the server made it
 	var parts [][]byte
-	size := -len(flushMark)
-	for piece := range slices.Chunk(wire[len(wire)-int(h.Length):], deflatePiece) {
+	size := -len(wire.FlushMark)
+	for piece := range slices.Chunk(frame[len(frame)-int(h.Length):], deflatePiece) {
 		part := d.compressWithSlot(piece)
 		d.budget.Hold(part)
 		defer d.budget.Drop(part)
@@ -74,45 +67,40 @@ func (d *deflater) compress(wire []byte) []byte {
 		return nil
 	}
 	h.Rsv, h.Length = compressedBit, int64(size)
-	head := bytes.NewBuffer(pieces.Make(ws.MaxHeaderSize + size + len(flushMark))[:0])
+	head := bytes.NewBuffer(pieces.Make(ws.MaxHeaderSize + size + len(wire.FlushMark))[:0])
 	_ = ws.WriteHeader(head, h) // a Buffer does not fail
 	out := head.Bytes()
 	for _, part := range parts {
 		out = append(out, part...)
 	}
-	return out[:len(out)-len(flushMark)]
+	return out[:len(out)-len(wire.FlushMark)]
 }
 
-// compressWithSlot compresses a piece by itself, so that no compressor is held between pieces. Flushed streams can be
-// joined end to end.
+// compressWithSlot compresses a piece by itself, so that no compressor is held between pieces.
 func (d *deflater) compressWithSlot(piece []byte) []byte {
 	_ = d.slots.Acquire(context.Background()) // cannot fail
 	defer d.slots.Release()
-	w := compressors.Get().(*flate.Writer)
-	defer compressors.Put(w)
-	var out bytes.Buffer
-	w.Reset(&out)
-	_, _ = w.Write(piece) // a Buffer does not fail
-	_ = w.Flush()
-	return out.Bytes()
+	return wire.AppendDeflated(make([]byte, 0, len(piece)/8), piece)
 }
 
 // compresses reports whether data from [conn.next] is to be compressed.
-func (c *conn) compresses(data []byte) bool { return c.deflates && isLarge(data) }
+func (c *conn) compresses(data []byte) bool {
+	return c.deflates && isLarge(data) && !wire.IsDeflated(data)
+}
 
 // compressed replaces the large frame that is about to be written by its compressed copy, and
 // returns what to write. It blocks, so only the socket's writer goroutine calls it.
-func (c *conn) compressed(wire []byte) []byte {
+func (c *conn) compressed(frame []byte) []byte {
 	c.mu.Lock()
 	c.deflating = true
 	c.mu.Unlock()
-	short := c.server.deflater.copyOf(wire)
+	short := c.server.deflater.copyOf(frame)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.deflating = false
 	if short != nil {
-		c.server.config.Budget.Hold(short)
-		c.server.config.Budget.Drop(wire)
+		c.server.config.env.Memory.Hold(short)
+		c.server.config.env.Memory.Drop(frame)
 		c.current = short
 	}
 	return c.current

@@ -22,7 +22,7 @@
 // with something to write becomes the writer until the queue is empty, so an idle connection costs
 // one goroutine and no buffers. Under light load, every message is written immediately. As load
 // rises, messages are gathered for longer: the first one after a quiet spell goes out immediately,
-// and any that follow within a few milliseconds share one write. A server that falls behind also merges
+// and any that follow within the gathering time share one write. A server that falls behind gathers for longer, then merges
 // cursor moves, and at last refuses new sockets.
 //
 // Each optimization here was measured on and off with `make bench`. Gathering more than halves the

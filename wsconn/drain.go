@@ -27,7 +27,10 @@ func (s *Server) Drain(ctx context.Context, rate int, why protocol.Close) error 
 	s.Refuse()
 	open := s.open()
 	rand.Shuffle(len(open), func(a, b int) { open[a], open[b] = open[b], open[a] })
-	_, err := driver.CloseAtPace(ctx, rate, len(open), func(i int) { open[i].closeGently(why, closedDrained) })
+	_, err := driver.CloseAtPace(ctx, rate, len(open), func(i int) {
+		open[i].client.settle()
+		open[i].closeGently(why, closedDrained)
+	})
 	return err
 }
 
@@ -77,7 +80,7 @@ func (s *Server) Shutdown(ctx context.Context, why protocol.Close) error {
 		defer close(ended)
 		s.tasks.Wait()
 		s.ended.Do(func() { close(s.idle) })
-		s.pinger.Wait()
+		s.upkeep.Wait()
 	}()
 	go func() {
 		defer close(decided)

@@ -52,7 +52,7 @@ func (c EndConfig) withDefaults() EndConfig {
 // [room.ErrStillSaving]: https://pkg.go.dev/github.com/weftsync/weft/room#pkg-variables
 func (s *Server) End(c EndConfig) error {
 	c = c.withDefaults()
-	requests := cmp.Or(s.requests(), new(driver.Requests))
+	requests := &s.config.env.Requests
 	requests.Stop()
 	defer requests.Interrupt() // for the feeds and downloads that nothing has waited for
 	s.Refuse()
@@ -102,11 +102,6 @@ func (s *Server) awaitCloseAcks(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// requests returns the tracker of the rooms' HTTP requests. It is nil if the host has none, or has none yet.
-func (s *Server) requests() *driver.Requests {
-	return driverOf(s.config.Rooms).Requests
 }
 
 // cutOffClosing ends the sockets that wait for the answer to their close.

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 // externalConn is a [Server]'s state for another library's socket that was passed to [Accept]. A nil guest
@@ -60,7 +60,7 @@ func (g *externalConn) enroll(t target, subject string) error {
 
 // reserveHandling waits until the session is ready and the message may be handled. It returns false if the
 // message must be dropped.
-func (g *externalConn) reserveHandling(text []byte) (*budget.Claim, bool) {
+func (g *externalConn) reserveHandling(text []byte) (*budget.Grant, bool) {
 	if g == nil {
 		return nil, true
 	}
@@ -70,11 +70,13 @@ func (g *externalConn) reserveHandling(text []byte) (*budget.Claim, bool) {
 		return nil, false
 	}
 	if g.server.overRateLimit(&g.of, int64(len(text)), g.server.now()) {
+		c.client.settle()
 		c.client.greeting.Close(closeLimited)
 		return nil, false
 	}
 	claim, no, ok := g.server.reserveHandling(&c.client, text, g.left)
 	if no != nil {
+		c.client.settle()
 		c.client.greeting.Close(*no)
 	}
 	return claim, ok

@@ -8,7 +8,8 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
@@ -81,8 +82,8 @@ func TestAcceptedSocketsHaveTheServersRates(t *testing.T) {
 // Large messages wait for memory, and queued frames count against the budget.
 func TestAcceptedSocketsUseTheBudget(t *testing.T) {
 	b := newBudget(64 << 20)
-	manager := newManager(t, room.Config{Budget: b})
-	server := newServer(t, wsconn.Config{Rooms: manager, Budget: b})
+	manager := newManager(t, driver.Within(driver.NewEnv("", b), room.Config{}))
+	server := newServer(t, wsconn.WithBudget(b, wsconn.Config{Rooms: manager}))
 	p := newPlain(t)
 	p.block, p.entered = make(chan struct{}), make(chan struct{}, 64)
 	slow := accept(t, p, wsconn.AcceptOptions{Server: server, Rooms: manager})
@@ -94,15 +95,14 @@ func TestAcceptedSocketsUseTheBudget(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := []byte(`{"type":"patch","messageId":"m","documentPatches":[{"a":{"_exists":true,"t":"` + strings.Repeat("x", 1<<20) + `"}}]}`)
-	all := b.Claim(budget.Handling)
-	all.Grow(nil, 32<<20)
+	all, _ := b.Acquire(t.Context(), budget.Ask{Class: budget.GoesAhead, For: budget.Handling, Bytes: 32 << 20})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		writer.OnMessage(text)
 	}()
 	poll.Until(t, "the message's wait to be overdue", func() bool { return b.Wanted(budget.Handling) > 0 })
-	all.Free()
+	all.Release()
 	<-done
 	if n := b.Used(budget.Sending); n < 1<<20 {
 		t.Errorf("%d bytes are counted while a socket is slow", n)
@@ -118,9 +118,9 @@ func TestAcceptedSocketsUseTheBudget(t *testing.T) {
 func acceptWithBudget(t *testing.T) (*budget.Budget, *plain, *wsconn.Connection) {
 	t.Helper()
 	b := newBudget(64 << 20)
-	manager := newManager(t, room.Config{Budget: b})
+	manager := newManager(t, driver.Within(driver.NewEnv("", b), room.Config{}))
 	p := newPlain(t)
-	c := accept(t, p, wsconn.AcceptOptions{Server: newServer(t, wsconn.Config{Rooms: manager, Budget: b}), Rooms: manager})
+	c := accept(t, p, wsconn.AcceptOptions{Server: newServer(t, wsconn.WithBudget(b, wsconn.Config{Rooms: manager})), Rooms: manager})
 	if _, err := c.Ready(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -130,14 +130,13 @@ func acceptWithBudget(t *testing.T) (*budget.Budget, *plain, *wsconn.Connection)
 // A waiting message is refused if earlier messages have used up the memory.
 func TestWaitingMessageIsRefusedWhenMemoryRunsOut(t *testing.T) {
 	b, p, c := acceptWithBudget(t)
-	all := b.Claim(budget.Handling)
-	all.Grow(nil, 32<<20)
+	all, _ := b.Acquire(t.Context(), budget.Ask{Class: budget.GoesAhead, For: budget.Handling, Bytes: 32 << 20})
 	go c.OnMessage([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"a":{"_exists":true,"t":"` + strings.Repeat("x", 1<<20) + `"}}]}`))
 	poll.Until(t, "the message to wait", func() bool { return b.Wanted(budget.Handling) > 0 })
 	held := make([]byte, 64<<20)
 	runtime.GC()
 	b.Look()
-	all.Free()
+	all.Release()
 	if got := next(t, p.closed); got != "1013 server is low on memory; reconnect later" {
 		t.Errorf("closed with %s", got)
 	}

@@ -9,9 +9,8 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/filehttp"
-	"github.com/weftsync/weft/internal/inflight"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
+	"github.com/weftsync/weft/internal/transport/web"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 )
@@ -29,11 +28,11 @@ const fileMethods = "GET, HEAD, PUT"
 func (s *Server) ServeFile(w http.ResponseWriter, r *http.Request, from *files.Service) {
 	has := values(r.URL.RawQuery, "roomId", "clientId", "file", "size")
 	t := admission{target: target{room: has[0], client: has[1], from: origin(r), address: s.addressOf(r)}, token: bearerToken(r)}
-	tracked := inflight.Begin(s.requests(), w, r, r.Method == http.MethodPut)
+	tracked := web.Begin(&s.config.env.Requests, w, r, r.Method == http.MethodPut)
 	defer tracked.End()
 	x := fileRequest{server: s, tracked: tracked, w: tracked.W, r: tracked.R, admission: t, file: has[2], size: has[3]}
 	x.port, _ = w.(transferPort)
-	if s.requests().Stopping() {
+	if s.config.env.Requests.Stopping() {
 		w.Header().Set("Connection", "close")
 	}
 	switch {
@@ -45,8 +44,8 @@ func (s *Server) ServeFile(w http.ResponseWriter, r *http.Request, from *files.S
 		w.Header().Set("Access-Control-Max-Age", "7200")
 		w.WriteHeader(http.StatusNoContent)
 	case from == nil:
-		remedy := s.config.Spelling.Of(setting.StartItWithFiles)
-		x.refuse(filehttp.Refusal{Reason: "files_off", Status: http.StatusNotFound, Text: "this server keeps no files: " + remedy})
+		remedy := s.config.env.Spelling.Of(setting.StartItWithFiles)
+		x.refuse(web.Refusal{Reason: "files_off", Status: http.StatusNotFound, Text: "this server keeps no files: " + remedy})
 	case r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodPut:
 		w.Header().Set("Allow", fileMethods)
 		x.rejectPage(&refusal{reason: badRequest, status: http.StatusMethodNotAllowed, text: "use one of the methods " + fileMethods})
@@ -71,7 +70,7 @@ func bearerToken(r *http.Request) string {
 type fileRequest struct {
 	admission
 	server  *Server
-	tracked *inflight.Request
+	tracked *web.Request
 	port    transferPort // may be nil
 	w       http.ResponseWriter
 	r       *http.Request
@@ -125,7 +124,7 @@ func (x fileRequest) authorize() (room.Grant, *refusal) {
 
 func (x fileRequest) serve(from *files.Service) {
 	// A node that stops still serves the connections that it has, since a proxy cannot repeat an upload elsewhere.
-	onlyRefusing := x.server.draining.Load() && !x.server.requests().Stopping()
+	onlyRefusing := x.server.draining.Load() && !x.server.config.env.Requests.Stopping()
 	if !x.tracked.Admitted || onlyRefusing {
 		x.rejectPage(refusedDraining())
 		return
@@ -154,13 +153,13 @@ func (x fileRequest) serve(from *files.Service) {
 }
 
 func (x fileRequest) upload(access driver.PageFiles) {
-	info, created, err := access.Put(x.r.Context(), x.file, filehttp.Body(x.w, x.r), x.r.ContentLength)
+	info, created, err := access.Put(x.r.Context(), x.file, web.FileBody(x.w, x.r), x.r.ContentLength)
 	if err != nil {
 		x.refuse(x.report(err))
 		return
 	}
 	x.w.Header().Set("Content-Type", "application/json")
-	x.w.WriteHeader(filehttp.Status(created))
+	x.w.WriteHeader(web.UploadStatus(created))
 	_ = json.NewEncoder(x.w).Encode(info) // the page may be gone
 }
 
@@ -184,17 +183,17 @@ func (x fileRequest) download(access driver.PageFiles) {
 		return
 	}
 	defer content.Close()
-	if err := filehttp.Send(x.w, x.r, info, content); err != nil {
+	if err := web.SendFile(x.w, x.r, info, content); err != nil {
 		x.report(err)
 	}
 }
 
 // report logs an error that is the server's fault, and returns what the page may know of it.
-func (x fileRequest) report(err error) filehttp.Refusal {
+func (x fileRequest) report(err error) web.Refusal {
 	if x.tracked.Interrupted() {
-		return filehttp.RefusalFor(room.ErrClosed)
+		return web.RefusalFor(room.ErrClosed)
 	}
-	no := filehttp.RefusalFor(err)
+	no := web.RefusalFor(err)
 	if no.Status >= http.StatusInternalServerError {
 		x.server.fileFailures.Do(func() {
 			x.server.config.Logger.Warn("a page's request for a file has failed", "room", truncate(x.room, maxLogged), "id", truncate(x.file, maxLogged), "error", err)
@@ -209,6 +208,6 @@ func (x fileRequest) rejectPage(no *refusal) {
 	x.refuse(no.shown())
 }
 
-func (x fileRequest) refuse(no filehttp.Refusal) {
-	filehttp.Refuse(x.w, x.r, func(w http.ResponseWriter) { writeRefusal(w, no) })
+func (x fileRequest) refuse(no web.Refusal) {
+	web.Refuse(x.w, x.r, func(w http.ResponseWriter) { writeRefusal(w, no) })
 }

@@ -77,7 +77,7 @@ func gatherTime(maxDelay time.Duration, perSecond float64) time.Duration {
 
 // current returns the gathering time, which is longer for soft frames. A node that is behind gathers at any rate, and for longer.
 func (g *gatherer) current(soft bool) time.Duration {
-	forRate, level := time.Duration(g.delay.Load()), g.server.load.Level()
+	forRate, level := time.Duration(g.delay.Load()), g.server.config.env.Load.Level()
 	switch {
 	case g.maxDelay == 0:
 		return 0
@@ -89,7 +89,7 @@ func (g *gatherer) current(soft bool) time.Duration {
 
 // count records frames that are about to be written.
 func (g *gatherer) count(frames int, now int64) {
-	g.server.load.Count(frames)
+	g.server.config.env.Load.Count(frames)
 	n := g.frames.Add(int64(frames))
 	began := g.window.Load()
 	took := time.Duration(now - began)

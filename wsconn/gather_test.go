@@ -5,14 +5,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/observe/overload"
 )
 
 // A goroutine broadcasting to a large room does not write to each socket while other rooms wait
 // behind it.
 func TestUnderLoadTheSenderDoesNotWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Server{load: new(overload.Gauge), began: time.Now().Add(-time.Hour)}
+		s := &Server{config: Config{env: &driver.Env{Load: new(overload.Gauge)}}, began: time.Now().Add(-time.Hour)}
 		s.gatherer = newGatherer(s, 4*time.Millisecond)
 		sends := func(c *conn) (writes bool) {
 			c.mu.Lock()
@@ -36,7 +37,7 @@ func TestUnderLoadTheSenderDoesNotWrite(t *testing.T) {
 
 func TestSocketsOfARoomFlushTogether(t *testing.T) {
 	const ms = int64(time.Millisecond)
-	g := newGatherer(&Server{load: new(overload.Gauge)}, 4*time.Millisecond)
+	g := newGatherer(&Server{config: Config{env: &driver.Env{Load: new(overload.Gauge)}}}, 4*time.Millisecond)
 	g.delay.Store(4 * ms)
 	for phase := range uint8(10) {
 		for began := 100 * ms; began < 110*ms; began += ms / 3 {
@@ -50,7 +51,7 @@ func TestSocketsOfARoomFlushTogether(t *testing.T) {
 
 func TestQuietSocketDoesNotWaitForASlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Server{load: new(overload.Gauge), began: time.Now().Add(-time.Hour - time.Microsecond)}
+		s := &Server{config: Config{env: &driver.Env{Load: new(overload.Gauge)}}, began: time.Now().Add(-time.Hour - time.Microsecond)}
 		s.gatherer = newGatherer(s, 4*time.Millisecond)
 		s.gatherer.delay.Store(int64(4 * time.Millisecond))
 		c, began := &conn{server: s}, time.Now()
@@ -65,7 +66,7 @@ func TestQuietSocketDoesNotWaitForASlot(t *testing.T) {
 
 // A socket does not wait for the whole of a slow round over another room's sockets.
 func TestCrowdedRoomDoesNotDelayOtherWrites(t *testing.T) {
-	s := &Server{load: new(overload.Gauge), began: time.Now().Add(-time.Hour)}
+	s := &Server{config: Config{env: &driver.Env{Load: new(overload.Gauge)}}, began: time.Now().Add(-time.Hour)}
 	g := newGatherer(s, 4*time.Millisecond)
 	s.gatherer, g.spareWriters = g, 0
 	g.delay.Store(int64(time.Millisecond))

@@ -18,8 +18,8 @@ import (
 	"github.com/gobwas/ws/wsutil"
 
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/canvas"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/wsconn"
 )

@@ -16,7 +16,7 @@ import (
 
 const (
 	// inflateTail follows a message's data: the mark that the sender left off, and a final block.
-	inflateTail = flushMark + "\x01" + flushMark
+	inflateTail = wire.FlushMark + "\x01" + wire.FlushMark
 	// inflateWindow is how far back compressed data can refer.
 	inflateWindow = 32 << 10
 	// inflaterBytes is roughly the memory of an inflater.

@@ -21,7 +21,7 @@ func between(t *testing.T, began time.Time, minimum, maximum time.Duration) {
 }
 
 // A ping is sent every 25 s. The first is up to a quarter earlier, so that not all sockets are
-// pinged at once. The pinger checks at least once a second.
+// pinged at once. The upkeep checks at least once a second.
 func TestPings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, g := connectPair(t, wsconn.Config{})

@@ -2,6 +2,7 @@ package wsconn
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"runtime"
 	"slices"
@@ -9,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -52,25 +53,31 @@ func (r *reader) reserve(c *conn, size int) bool {
 // claimMore waits until the budget grants the message n more bytes. It returns false if the
 // connection ends first.
 func (r *reader) claimMore(c *conn, n int) bool {
-	b := c.server.config.Budget
-	if b == nil {
-		return true
-	}
-	if r.claim == nil {
-		r.claim = b.Claim(budget.Reading).For(c.client.target.room)
-	}
-	return r.claim.Grow(c.drained(), n)
+	var err error
+	r.claim, err = c.server.config.env.Memory.Acquire(until(c.drained()), budget.Ask{For: budget.Reading, Bytes: n, Key: c.client.target.room, Onto: r.claim})
+	return err == nil
 }
+
+// until returns a context that ends when done is closed.
+func until(done <-chan struct{}) context.Context { return untilDone{context.Background(), done} }
+
+type untilDone struct {
+	context.Context //nolint:containedctx // it is one
+	done            <-chan struct{}
+}
+
+func (c untilDone) Done() <-chan struct{} { return c.done }
 
 // reserveHandling waits until there is memory to handle a large message. It returns false if the connection
 // ends first.
-func (c *conn) reserveHandling(text []byte) (*budget.Claim, bool) {
+func (c *conn) reserveHandling(text []byte) (*budget.Grant, bool) {
 	var ended <-chan struct{}
 	if len(text) > smallMessage {
 		ended = c.drained()
 	}
 	claim, no, ok := c.server.reserveHandling(&c.client, text, ended)
 	if no != nil {
+		c.client.settle()
 		c.closeWith(*no, closedMemory)
 	}
 	return claim, ok
@@ -78,8 +85,8 @@ func (c *conn) reserveHandling(text []byte) (*budget.Claim, bool) {
 
 // reserveHandling implements conn.reserveHandling for any socket. If no is not nil, the caller must close the socket
 // with it.
-func (s *Server) reserveHandling(from *client, text []byte, done <-chan struct{}) (claim *budget.Claim, no *protocol.Close, ok bool) {
-	b := s.config.Budget
+func (s *Server) reserveHandling(from *client, text []byte, done <-chan struct{}) (claim *budget.Grant, no *protocol.Close, ok bool) {
+	b := s.config.env.Memory
 	if len(text) > shortMessage && b.Full() { // it might grow a document, and there is no memory for that
 		return nil, &closeMemory, false
 	}
@@ -92,9 +99,9 @@ func (s *Server) reserveHandling(from *client, text []byte, done <-chan struct{}
 	} else if int64(weight) > maximum {
 		return nil, &closeHeavy, false
 	}
-	claim = b.Claim(budget.Handling).For(from.target.room)
-	if ok = claim.Grow(done, weight); ok && b.Full() { // earlier messages used up the memory
-		claim.Free()
+	claim, err := b.Acquire(until(done), budget.Ask{For: budget.Handling, Bytes: weight, Key: from.target.room})
+	if ok = err == nil; ok && b.Full() { // earlier messages used up the memory
+		claim.Release()
 		return nil, &closeMemory, false
 	}
 	return claim, nil, ok
@@ -102,7 +109,7 @@ func (s *Server) reserveHandling(from *client, text []byte, done <-chan struct{}
 
 // drop discards all queued frames, but not the write in progress.
 func (c *conn) drop() {
-	if b := c.server.config.Budget; b != nil {
+	if b := c.server.config.env.Memory; b != nil {
 		for _, frame := range c.queue[c.head:] {
 			if isLarge(frame) {
 				b.Drop(frame)
@@ -155,7 +162,7 @@ type memoryHolder struct {
 	read, write    pace
 }
 
-// memoryHolders finds connections that hold memory but make little progress. It is owned by the pinger.
+// memoryHolders finds connections that hold memory but make little progress. It is owned by the upkeep.
 type memoryHolders struct {
 	server  *Server
 	known   map[*conn]*memoryHolder // as of the last round
@@ -206,7 +213,7 @@ func (h *memoryHolders) sample(c *conn) {
 
 // evictSlow closes slow connections that hold memory others need, largest first.
 func (h *memoryHolders) evictSlow() {
-	b := h.server.config.Budget
+	b := h.server.config.env.Memory
 	h.known, h.seen = h.seen, nil
 	fresh := b.Look()
 	if wanted := b.Wanted(budget.Reading); wanted > 0 {
@@ -226,7 +233,7 @@ func (h *memoryHolders) evictSlow() {
 		// No client is admitted until the next garbage collection, and there may be no other
 		// activity to trigger one.
 		h.counted = now
-		h.server.pinger.Go(runtime.GC)
+		h.server.upkeep.Go(runtime.GC)
 	}
 }
 
@@ -305,7 +312,7 @@ var memoryDesc = prometheus.NewDesc("weft_memory_bytes",
 func (memoryCollector) Describe(ch chan<- *prometheus.Desc) { ch <- memoryDesc }
 
 func (c memoryCollector) Collect(ch chan<- prometheus.Metric) {
-	for what := range budget.Kinds {
+	for what := range budget.Reported {
 		ch <- prometheus.MustNewConstMetric(memoryDesc, prometheus.GaugeValue, float64(c.Used(what)), what.String())
 	}
 	ch <- prometheus.MustNewConstMetric(memoryDesc, prometheus.GaugeValue, float64(c.Live()), "live")

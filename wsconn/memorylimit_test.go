@@ -11,7 +11,7 @@ import (
 	"github.com/gobwas/ws"
 
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/wsconn"
 )
@@ -45,9 +45,9 @@ func TestUnfinishedMessageClosesItsSocket(t *testing.T) {
 
 // A page sends its whole initial state even if it may only read, and repeats it until it gets an ack.
 func TestReaderMaySendMoreThanCanBeParsed(t *testing.T) {
-	url, _ := start(t, wsconn.Config{Budget: newBudget(256 * mib), Authorizer: authz.AuthorizerFunc(func(_ context.Context, info authz.Info) (room.Grant, error) {
+	url, _ := start(t, wsconn.WithBudget(newBudget(256*mib), wsconn.Config{Authorizer: authz.AuthorizerFunc(func(_ context.Context, info authz.Info) (room.Grant, error) {
 		return room.Grant{Permission: room.Permission(info.Token)}, nil
-	})})
+	})}))
 	text := `{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true,"points":[` + strings.Repeat("0,", 2*mib) + `0]}}]}`
 	reader := dial(t, url+"/?roomId=r&clientId=r&token=readonly")
 	reader.send(text)
@@ -69,13 +69,13 @@ func newBudget(limit int64) *budget.Budget {
 func TestIdleMemoryHolderIsEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBudget(80 * mib) // 20 for outgoing frames, 10 for incoming messages
-		c, g := connectPair(t, wsconn.Config{Budget: b, WriteTimeout: time.Hour, MessageTimeout: time.Hour, PongTimeout: time.Hour})
+		c, g := connectPair(t, wsconn.WithBudget(b, wsconn.Config{WriteTimeout: time.Hour, MessageTimeout: time.Hour, PongTimeout: time.Hour}))
 		g.send(strings.Repeat("x", 19*mib)) // the client does not read it
-		diff := b.Claim(budget.Sending)
-		if !diff.Grow(nil, 5*mib) {
+		diff, err := b.Acquire(t.Context(), budget.Ask{For: budget.Sending, Bytes: 5 * mib})
+		if err != nil {
 			t.Fatal("refused")
 		}
-		diff.Free()
+		diff.Release()
 		<-g.left
 		synctest.Wait()
 		if got := b.Used(budget.Sending); got != 0 {
@@ -83,10 +83,10 @@ func TestIdleMemoryHolderIsEvicted(t *testing.T) {
 		}
 		c.Close()
 
-		slow, _ := connectPair(t, wsconn.Config{Budget: b, MessageTimeout: time.Hour, PongTimeout: time.Hour})
+		slow, _ := connectPair(t, wsconn.WithBudget(b, wsconn.Config{MessageTimeout: time.Hour, PongTimeout: time.Hour}))
 		closed := alive(slow)
 		slow.raw(frame(ws.OpText, false, strings.Repeat("x", 7*mib)))
-		quick, g := connectPair(t, wsconn.Config{Budget: b})
+		quick, g := connectPair(t, wsconn.WithBudget(b, wsconn.Config{}))
 		go quick.send(strings.Repeat("y", 9*mib))
 		if got := len(next(t, g.got)); got != 9*mib {
 			t.Errorf("a message of %d bytes came", got)
@@ -106,7 +106,7 @@ func TestConnectionsAreRefusedWithoutMemory(t *testing.T) {
 	defer runtime.KeepAlive(held)
 	b := newBudget(mib)
 	b.Look()
-	url, _ := start(t, wsconn.Config{Budget: b})
+	url, _ := start(t, wsconn.WithBudget(b, wsconn.Config{}))
 	_, _, _, err := ws.Dial(t.Context(), url+"/?"+defaultQuery)
 	if err == nil || !strings.Contains(err.Error(), "503") {
 		t.Fatalf("%v instead of 503", err)
@@ -117,7 +117,7 @@ func TestConnectionsAreRefusedWithoutMemory(t *testing.T) {
 func TestIncompleteMessagesAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(1 << 30)
-		c, g := connectPair(t, wsconn.Config{Budget: b})
+		c, g := connectPair(t, wsconn.WithBudget(b, wsconn.Config{}))
 		const size = 100_000
 		for _, piece := range []int{100, 2000, size, size} {
 			c.raw(frame(ws.OpText, false, ""))

@@ -6,9 +6,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/internal/histogram"
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/observe/histogram"
+	"github.com/weftsync/weft/internal/observe/journal"
+	"github.com/weftsync/weft/internal/observe/overload"
 	"github.com/weftsync/weft/room"
 )
 
@@ -136,12 +136,12 @@ func overloadMetric(load *overload.Gauge, cause overload.Cause) prometheus.Colle
 
 func (s *Server) countClose(r closeReason) {
 	s.metrics.closes[r].Inc()
-	s.config.Journal.Note(journal.Entry{Kind: journal.Closed, Cause: closeLabels[r], Description: closeDescriptions[r]})
+	s.config.env.Journal.Note(journal.Entry{Kind: journal.Closed, Cause: closeLabels[r], Description: closeDescriptions[r]})
 }
 
 func (s *Server) countLimit(l limit) {
 	s.metrics.limited[l].Inc()
-	s.config.Journal.Note(journal.Entry{Kind: journal.Limited, Cause: limitLabels[l], Description: limitDescriptions[l]})
+	s.config.env.Journal.Note(journal.Entry{Kind: journal.Limited, Cause: limitLabels[l], Description: limitDescriptions[l]})
 }
 
 // NewRoomTimings registers histograms and returns them for use as the Timings of a [room.Config].

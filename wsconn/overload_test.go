@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/observe/overload"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/canvas"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -42,15 +42,15 @@ func TestSlowSocketGetsEditsAndTheLatestCursor(t *testing.T) {
 // loadedRooms shares a gauge with its server, as a cluster's node does.
 type loadedRooms struct {
 	*fakeRooms
-	load *overload.Gauge
+	env *driver.Env
 }
 
-func (r loadedRooms) Driver() driver.Host { return driver.Host{Load: r.load} }
+func (r loadedRooms) Driver() driver.Host { return driver.Host{Env: r.env} }
 
 func TestOverloadedServerPacesItsSocketsAndRefusesNewOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		load := new(overload.Gauge)
-		rooms := loadedRooms{newFakeRooms(), load}
+		rooms := loadedRooms{newFakeRooms(), driver.NewEnv("", nil)}
+		load := rooms.env.Load
 		server := newServer(t, wsconn.Config{Rooms: rooms})
 		client := dialPipe(t, server, defaultQuery+"&weft=1")
 		defer client.Conn.Close()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -30,13 +30,13 @@ var capacityLimits = []capacityLimit{{
 	advice: func(s setting.Spelling) string {
 		return s.Sprintf("give the node more memory and raise %s, or add nodes", setting.MemoryLimit)
 	},
-	reachedLocked: func(s *Server) bool { return s.config.Budget.Full() },
+	reachedLocked: func(s *Server) bool { return s.config.env.Memory.Full() },
 }, {
 	text: "server is overloaded, and serves its open connections first",
 	advice: func(setting.Spelling) string {
 		return "give the node more CPU or add nodes, unless the log says that Redis is slow"
 	},
-	reachedLocked: func(s *Server) bool { return s.load.Refuses() },
+	reachedLocked: func(s *Server) bool { return s.config.env.Load.Refuses() },
 }}
 
 // tooManyArrivals is the refusal for exceeding Config.AcceptRate.
@@ -52,7 +52,7 @@ type explainer = driver.Refusals
 // server's fault. Refusals for a client's token, origin or limits are routine, unless several clients were refused for
 // one reason and none got in.
 func (s *Server) refusing() (problems, routine []string) {
-	spelling := s.config.Spelling
+	spelling := s.config.env.Spelling
 	var reached []string
 	s.mu.Lock()
 	for _, limit := range capacityLimits {

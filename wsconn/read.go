@@ -12,8 +12,8 @@ import (
 
 	"github.com/gobwas/ws"
 
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/memory/pieces"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -24,7 +24,7 @@ type reader struct {
 	start, end int
 
 	message    *[]byte       // the incomplete message, or nil
-	claim      *budget.Claim // the message's memory, if it is large
+	claim      *budget.Grant // the message's memory, if it is large
 	fragmented bool          // more frames of the message will follow
 	deflated   bool          // the message is compressed
 	busy       int64         // nanoseconds spent on messages since the last yield
@@ -160,7 +160,7 @@ func (r *reader) frame(c *conn) closeReason {
 	if ok {
 		c.client.receive(text)
 	}
-	turn.Free()
+	turn.Release()
 	c.handling.Store(false)
 	r.release(c)
 	c.grown.Store(true)
@@ -206,6 +206,7 @@ func (r *reader) control(c *conn, h ws.Header) closeReason {
 // refuse closes the connection because of bad input, then discards further input until the peer
 // closes too. Closing a socket with unread bytes would make the kernel drop the close frame.
 func (r *reader) refuse(c *conn, why protocol.Close, reason closeReason) closeReason {
+	c.client.settle()
 	c.closeWith(why, reason)
 	r.release(c)
 	r.discardInput(c)
@@ -239,7 +240,7 @@ func (r *reader) release(c *conn) {
 		return
 	}
 	c.partial.Store(0)
-	r.claim.Free()
+	r.claim.Release()
 	r.claim = nil
 	putMessage(r.message)
 	r.message = nil
@@ -380,7 +381,7 @@ func (r *reader) grow(c *conn, message []byte, more int) bool {
 	return true
 }
 
-// errGivenUp aborts reading a message that the pinger has given up on.
+// errGivenUp aborts reading a message that the upkeep has given up on.
 var errGivenUp = errors.New("the message was abandoned")
 
 // errIdle interrupts a read of a socket that has been quiet.

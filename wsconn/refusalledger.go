@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 )
 
 // Refusals summarizes the clients refused from a room since the previous report.
@@ -77,7 +77,7 @@ type refusalRun struct {
 }
 
 func newRefusalLedger(c *Config) *refusalLedger {
-	return &refusalLedger{log: c.Logger, journal: c.Journal, notify: c.OnRefused}
+	return &refusalLedger{log: c.Logger, journal: c.env.Journal, notify: c.OnRefused}
 }
 
 // add takes the refusal of a server's connection.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/filehttp"
+	"github.com/weftsync/weft/internal/transport/web"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -166,12 +166,12 @@ func (s *Server) refuse(w http.ResponseWriter, no *refusal, t admission) {
 }
 
 // shown returns what the client is told.
-func (no *refusal) shown() filehttp.Refusal {
+func (no *refusal) shown() web.Refusal {
 	row := refusalTable[no.reason]
-	return filehttp.Refusal{Reason: row.label, Status: cmp.Or(no.status, row.status), Retry: row.retry, Text: no.text}
+	return web.Refusal{Reason: row.label, Status: cmp.Or(no.status, row.status), Retry: row.retry, Text: no.text}
 }
 
-func writeRefusal(w http.ResponseWriter, no filehttp.Refusal) {
+func writeRefusal(w http.ResponseWriter, no web.Refusal) {
 	h := w.Header()
 	body := no.Text + "\n"
 	h.Set("Content-Type", "text/plain; charset=utf-8")

@@ -16,7 +16,7 @@ type Rooms interface {
 	Connect(ctx context.Context, roomID string, o room.ConnectOptions) (room.Session, error)
 }
 
-// driverOf returns the rules, budgets and nodes of rooms that are a [room.Host]. Other rooms have none.
+// driverOf returns the environment, rules and nodes of rooms that are a [room.Host]. Other rooms have none.
 func driverOf(rooms Rooms) driver.Host {
 	if host, ok := rooms.(interface{ Driver() driver.Host }); ok {
 		return host.Driver()

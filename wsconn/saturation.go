@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 // fullMemory is the share of its limit at which the budget is full.
@@ -16,19 +16,19 @@ const fullMemory = 0.85
 func (s *Server) saturation() float64 {
 	sockets := float64(s.Connections()) / float64(s.config.MaxConnections)
 	var memory float64
-	if b := s.config.Budget; b.Limit() > 0 {
-		memory = float64(b.Live()+b.Used(budget.Kinds)) / (fullMemory * float64(b.Limit()))
+	if b := s.config.env.Memory; b.Limit() > 0 {
+		memory = float64(b.Live()+b.Used(budget.Indexes)) / (fullMemory * float64(b.Limit()))
 		if s.memoryFull() {
 			memory = max(memory, 1)
 		}
 	}
-	return max(sockets, memory, s.load.Saturation())
+	return max(sockets, memory, s.config.env.Load.Saturation())
 }
 
 // memoryFull reports whether the node refuses sockets for lack of memory, or has lately refused a room. In a cluster, the
 // pages of that room may be on other nodes.
 func (s *Server) memoryFull() bool {
-	return s.config.Budget.Full() || driverOf(s.config.Rooms).Memory.Refusing()
+	return s.config.env.Memory.Full() || s.config.env.Memory.Refusing()
 }
 
 func (s *Server) registerSaturation(reg prometheus.Registerer) error {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -23,7 +23,7 @@ func TestSaturationFollowsSockets(t *testing.T) {
 
 func TestSaturationFollowsMemory(t *testing.T) {
 	reg, b := prometheus.NewRegistry(), newBudget(512*mib)
-	newServer(t, wsconn.Config{Rooms: newFakeRooms(), Budget: b, Registerer: reg})
+	newServer(t, wsconn.WithBudget(b, wsconn.Config{Rooms: newFakeRooms(), Registerer: reg}))
 	boards := make([]byte, 128*mib)
 	runtime.GC()
 	b.Look()

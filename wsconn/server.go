@@ -14,18 +14,18 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/overload"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // Config configures a [Server]. Rooms and Authorizer must be set; for the other fields, the zero
 // value selects the default.
+//
+// The server shares the memory limit of its rooms. Large messages wait for memory, slow sockets that hold a lot of it are
+// closed with 1013, and upgrade requests get a 503 while it is short.
 type Config struct {
 	Rooms      Rooms
 	Authorizer authz.Authorizer
@@ -40,10 +40,6 @@ type Config struct {
 	// MessageTimeout is how long a partly received message may stall before the socket closes with
 	// 1013. Default 10s.
 	MessageTimeout time.Duration
-	// Budget is the memory that this server shares with the rooms in its process; see [budget.Budget]. Large messages
-	// wait for memory, slow sockets that hold a lot of memory are closed with 1013, and upgrade requests get a 503
-	// while memory is short. Nil means no limit.
-	Budget *budget.Budget
 	// Compression accepts permessage-deflate (RFC 7692) from clients that offer it. Messages over
 	// 64 KiB are then sent compressed, and all limits apply to a message's inflated size. Default
 	// false.
@@ -102,19 +98,15 @@ type Config struct {
 	AllowedOrigins []string
 	// CheckOrigin, if set, reports whether a request's origin may connect while AllowedOrigins is nil.
 	CheckOrigin func(*http.Request) bool
-	// Journal, if set, records refusals, closes and exceeded limits. It should be the same journal
-	// as in [room.Config].
-	Journal *journal.Journal
 	// OnRefused, if set, is called when clients are refused from a room: at most once a second per
 	// room, and for at most 100 rooms a second. It should return quickly.
 	OnRefused func(Refusals)
 	// Logger receives messages for the operator; nil means nothing is logged.
 	Logger *slog.Logger
-	// Spelling is set by weft.Open, so that messages name its fields. Otherwise they name flags.
-	Spelling setting.Spelling
 	// Registerer gets the metrics; nil means they are not registered.
 	Registerer prometheus.Registerer
 
+	env          *driver.Env   // that of Rooms
 	closeTimeout time.Duration // for the peer to answer a close frame
 }
 
@@ -144,7 +136,6 @@ type Server struct {
 	config      Config
 	metrics     *metrics
 	gatherer    *gatherer
-	load        *overload.Gauge // shared with the rooms, if they are in a cluster
 	largeWrites *flow.Semaphore // see writeWithSlot
 	deflater    *deflater
 	admitter    *admitter
@@ -160,7 +151,7 @@ type Server struct {
 	setStopped     context.CancelFunc
 	tasks          sync.WaitGroup // readers and requests
 	joinCalls      sync.WaitGroup // calls to authorizers and rooms, which may outlive their request
-	pinger         sync.WaitGroup
+	upkeep         sync.WaitGroup
 	idle           chan struct{} // closed when the tasks have ended for good
 	ended          sync.Once
 	draining       atomic.Bool // new connections are refused; set with mu held
@@ -187,8 +178,12 @@ func NewServer(c Config) (*Server, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	if host := driverOf(c.Rooms); host.Unfit != nil {
+	host := driverOf(c.Rooms)
+	if host.Unfit != nil {
 		return nil, host.Unfit
+	}
+	if c.env = cmp.Or(c.env, host.Env); c.env == nil {
+		c.env = driver.NewEnv("", budget.New(budget.ProcessLimit(0)))
 	}
 	s := &Server{config: c.withDefaults(), began: time.Now(), conns: map[*conn]struct{}{}, idle: make(chan struct{})}
 	s.externalConns, s.awaited = map[*externalConn]struct{}{}, map[*conn]chan struct{}{}
@@ -199,7 +194,6 @@ func NewServer(c Config) (*Server, error) {
 	}
 	s.admitter = newAdmitter(&s.config)
 	s.fileFailures.Interval = time.Second
-	s.load = s.admitter.load
 	s.discardLimiter = rate.NewLimiter(discardRate, discardRate)
 	if c.AcceptRate > 0 {
 		s.arrivals = rate.NewLimiter(rate.Limit(c.AcceptRate), c.AcceptRate)
@@ -208,11 +202,11 @@ func NewServer(c Config) (*Server, error) {
 	if s.proxies, err = parseProxies(c.TrustedProxies); err != nil {
 		return nil, err
 	}
-	if s.metrics, err = newMetrics(c.Registerer, s.remaining, s.load); err != nil {
+	if s.metrics, err = newMetrics(c.Registerer, s.remaining, s.config.env.Load); err != nil {
 		return nil, err
 	}
 	s.admitter.refusals.counters = s.metrics.refusals
-	if err := registerMemory(c.Registerer, c.Budget); err != nil {
+	if err := registerMemory(c.Registerer, c.env.Memory); err != nil {
 		return nil, err
 	}
 	if err := s.registerSaturation(c.Registerer); err != nil {
@@ -222,13 +216,13 @@ func NewServer(c Config) (*Server, error) {
 	s.stopped, s.setStopped = context.WithCancel(context.Background())
 	s.gatherer = newGatherer(s, s.config.GatherDelay)
 	s.largeWrites = flow.NewSemaphore(flow.HalfOfProcessors())
-	s.deflater = &deflater{budget: c.Budget, slots: flow.NewSemaphore(flow.HalfOfProcessors())}
+	s.deflater = &deflater{budget: c.env.Memory, slots: flow.NewSemaphore(flow.HalfOfProcessors())}
 	watching, stopWatching := context.WithCancel(context.Background()) // s.ctx ends before a drain does
-	s.pinger.Go(func() {
+	s.upkeep.Go(func() {
 		defer stopWatching()
-		s.ping()
+		s.keepUp()
 	})
-	s.pinger.Go(func() { s.load.Watch(watching, s.config.Logger) })
+	s.upkeep.Go(func() { s.config.env.Load.Watch(watching, s.config.Logger) })
 	return s, nil
 }
 

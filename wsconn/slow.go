@@ -3,7 +3,7 @@ package wsconn
 import (
 	"time"
 
-	"github.com/weftsync/weft/internal/pacing"
+	"github.com/weftsync/weft/internal/driver/pacing"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -41,11 +41,11 @@ func (c *conn) queueMovesLocked() {
 
 // admitLocked queues a frame, or closes the socket if its queue is full.
 func (c *conn) admitLocked(f protocol.Frame) {
-	switch framed := f.Wire(); {
+	switch framed := wire.AsSent(f); { // only a session with [driver.DeflatingMark] gets a deflated frame
 	case c.closing:
 	case !c.admit(framed, c.server.config.MaxQueueBytes):
 		c.closeLocked(wire.CloseSlowConsumer, closedSlow)
 	case isLarge(framed):
-		c.server.config.Budget.Hold(framed)
+		c.server.config.env.Memory.Hold(framed)
 	}
 }

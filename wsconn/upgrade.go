@@ -17,7 +17,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/internal/transport/rawtcp"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -129,7 +129,7 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request, t admission, fr
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
 
-	c := s.newConn()
+	c := s.newConn(s.config.Compression && negotiate(r.Header) != "")
 	c.address = from
 	var granted atomic.Pointer[room.Grant]
 	err := s.join(ctx, c, t, r, &granted)
@@ -174,10 +174,13 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request, t admission, fr
 
 // newConn returns a connection that is not open yet. It queues frames from its room; its reader and
 // writer start when it opens.
-func (s *Server) newConn() *conn {
-	c := &conn{server: s}
+func (s *Server) newConn(deflates bool) *conn {
+	c := &conn{server: s, deflates: deflates}
 	c.writing = true // the request handler is the writer for now
 	c.client.init(s.admitter, c, &c.tasks)
+	if deflates {
+		c.client.id += driver.DeflatingMark
+	}
 	now := s.now()
 	c.lastRead.Store(now)
 	// Add jitter so that sockets that connected together are not pinged together.
@@ -251,11 +254,8 @@ func (s *Server) upgrade(w http.ResponseWriter, r *http.Request, c *conn, t admi
 	}
 	_ = nc.SetDeadline(time.Time{})
 	upgrader := upgraderFor(r, s.config.WriteTimeout)
-	if s.config.Compression {
-		if answer := negotiate(r.Header); answer != "" {
-			c.deflates = true
-			upgrader.Header[extensionsHeader] = []string{answer}
-		}
+	if c.deflates {
+		upgrader.Header[extensionsHeader] = []string{negotiate(r.Header)}
 	}
 	if !s.admit(c, nc) {
 		_ = nc.Close()

@@ -201,7 +201,7 @@ func (c *conn) next(buffer *[]byte, begun bool) (data []byte, more bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.current != nil { // it has been written, or never will be
-		c.server.config.Budget.Drop(c.current)
+		c.server.config.env.Memory.Drop(c.current)
 		c.current = nil
 	}
 	if c.queueMovesLocked(); c.empty() {

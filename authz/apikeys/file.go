@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 )
 
 // parse reads the list of keys. Errors identify an entry by line and key id instead of quoting it,

@@ -11,7 +11,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/weftsync/weft/authz/internal/call"
-	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/internal/text/jsonvalue"
 	"github.com/weftsync/weft/room"
 )
 
@@ -134,7 +134,7 @@ func (c claims) find(name string) json.RawMessage {
 // id returns a claim that identifies something, or "" if it is absent.
 func (c claims) id(name string) (string, error) {
 	raw := c.find(name)
-	id, ok := jsonid.Text(raw)
+	id, ok := jsonvalue.IDText(raw)
 	if !ok && raw != nil {
 		return "", denyType(name, "a string or a number")
 	}

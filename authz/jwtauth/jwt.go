@@ -19,7 +19,7 @@ import (
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/authz/internal/call"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/rolename"
+	"github.com/weftsync/weft/internal/text/naming"
 	"github.com/weftsync/weft/room"
 )
 
@@ -319,7 +319,7 @@ func (j *Authorizer) grant(c claims, info authz.Info) (room.Grant, error) {
 		return room.Grant{}, err
 	}
 	g := room.Grant{Permission: room.ReadOnly, Metadata: c.raw(j.names.Metadata)}
-	g.Role, g.Roles = rolename.InJSON(c.find(j.names.Role))
+	g.Role, g.Roles = naming.RoleInJSON(c.find(j.names.Role))
 	if write {
 		g.Permission = room.ReadWrite
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/MicahParks/jwkset"
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/internal/text/jsonvalue"
 )
 
 // keyRing is the result of one fetch of a key set. Rings are compared by pointer.
@@ -30,7 +30,7 @@ type setKey struct {
 func (r *keyRing) keysFor(t *jwt.Token) (any, error) {
 	kid, named := t.Header["kid"]
 	raw, _ := json.Marshal(kid) // it was decoded from JSON
-	id, _ := jsonid.Text(raw)
+	id, _ := jsonvalue.IDText(raw)
 	var fit jwt.VerificationKeySet
 	for _, k := range r.keys {
 		if (!named || k.id == id) && slices.Contains(k.algs, t.Method.Alg()) {
@@ -49,7 +49,7 @@ func parseSetKey(raw json.RawMessage) (setKey, error) {
 	// Only these members are read. Certificates and their thumbprints play no part in verifying,
 	// and issuers write them in many ways. Private and symmetric keys must not be used.
 	var m struct {
-		Kid                            jsonid.ID
+		Kid                            jsonvalue.ID
 		Kty, Use, Alg, Crv, N, E, X, Y string
 	}
 	err := json.Unmarshal(raw, &m)

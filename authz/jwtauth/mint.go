@@ -9,7 +9,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/weftsync/weft/internal/rolename"
+	"github.com/weftsync/weft/internal/text/naming"
 	"github.com/weftsync/weft/room"
 )
 
@@ -59,7 +59,7 @@ func Mint(secret []byte, cfg MintConfig) (string, error) {
 	case cfg.Metadata != nil && !json.Valid(cfg.Metadata):
 		return "", errors.New("authz: token metadata is not JSON")
 	}
-	if err := rolename.Check(cfg.Role); err != nil {
+	if err := naming.CheckRole(cfg.Role); err != nil {
 		return "", fmt.Errorf("authz: token role %w", err)
 	}
 	now := time.Now

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/authz/internal/authztest"
-	"github.com/weftsync/weft/internal/rolename"
+	"github.com/weftsync/weft/internal/text/naming"
 )
 
 // No value of the role claim refuses a token, and only the lack of one gives the default role.
@@ -16,8 +16,8 @@ func TestRoleClaim(t *testing.T) {
 		value any
 		want  string
 	}{
-		{"teacher", "teacher"}, {"", ""}, {nil, ""}, {7, rolename.Invalid}, {false, rolename.Invalid}, {[]any{"teacher", 7}, rolename.Invalid},
-		{"\x00", rolename.Invalid}, {strings.Repeat("x", 1000), rolename.Invalid},
+		{"teacher", "teacher"}, {"", ""}, {nil, ""}, {7, naming.InvalidRole}, {false, naming.InvalidRole}, {[]any{"teacher", 7}, naming.InvalidRole},
+		{"\x00", naming.InvalidRole}, {strings.Repeat("x", 1000), naming.InvalidRole},
 	} {
 		token := authztest.Must(Mint(secret, MintConfig{Room: "r", TTL: time.Hour, Now: clock, Extra: map[string]any{"role": c.value, "name": "Ada"}}))
 		if g, err := authztest.Authorize(j, "r", token); err != nil || g.Role != c.want || !strings.Contains(string(g.Claims), `"name":"Ada"`) {

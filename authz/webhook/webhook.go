@@ -16,8 +16,8 @@ import (
 	"github.com/weftsync/weft/authz/internal/call"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/jsonid"
-	"github.com/weftsync/weft/internal/rolename"
+	"github.com/weftsync/weft/internal/text/jsonvalue"
+	"github.com/weftsync/weft/internal/text/naming"
 	"github.com/weftsync/weft/room"
 )
 
@@ -293,11 +293,11 @@ func webhookGrant(response []byte) (room.Grant, error) {
 		return room.Grant{}, errors.New(`answer's permissions must be "readonly" or "readwrite"`)
 	}
 	g := room.Grant{Permission: body.Permissions, Metadata: call.NotNull(body.Metadata)}
-	g.Role, g.Roles = rolename.InJSON(body.Role)
+	g.Role, g.Roles = naming.RoleInJSON(body.Role)
 	if bytes.HasPrefix(body.Claims, []byte("{")) {
 		g.Claims = body.Claims
 	}
-	g.Subject, _ = jsonid.Text(body.Subject) // as in a JWT, only a string or a number counts
+	g.Subject, _ = jsonvalue.IDText(body.Subject) // as in a JWT, only a string or a number counts
 	if raw := call.NotNull(body.ExpiresAt); raw != nil {
 		expires, ok := call.UnixSeconds(raw)
 		if !ok || expires.Unix() <= 0 {

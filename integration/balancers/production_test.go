@@ -13,10 +13,10 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/integration/local"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // These tests run the files and commands of docs/production.md and docs/recovery.md. Each machine is a temporary folder, and each address

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/local"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // The files' timeouts of a minute, and Weft's ping interval, are shortened here.

@@ -8,8 +8,9 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/integration/replay"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/rulesfile"
@@ -49,7 +50,7 @@ func weigh(b *testing.B, message []byte, rules *room.Rules, subject string) (use
 		return float64(m.HeapAlloc)
 	}
 	memory := budget.New(1 << 40)
-	rooms, before := room.NewManager(room.Config{Rules: rules, Budget: memory}), heap()
+	rooms, before := room.NewManager(driver.Within(driver.NewEnv("", memory), room.Config{Rules: rules})), heap()
 	for i := range boards {
 		s, err := rooms.Connect(b.Context(), fmt.Sprint(i), room.ConnectOptions{Socket: silentSocket{}, Client: "c", Grant: room.Grant{Permission: room.ReadWrite, Subject: subject}})
 		if err != nil {
@@ -83,12 +84,12 @@ func board(b *testing.B) (*document.Snapshot, []byte) {
 func BenchmarkBoardLoad(b *testing.B) {
 	s, _ := board(b)
 	var pages [][]byte
-	for _, page := range s.Pages(-1) {
-		pages = append(pages, document.EncodePage(page))
+	for _, page := range s.Slabs(-1) {
+		pages = append(pages, document.EncodeSlab(page))
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		parser := document.NewPageDecoder(len(pages))
+		parser := document.NewSlabDecoder(len(pages))
 		for _, page := range pages {
 			if err := parser.Parse(page); err != nil {
 				b.Fatal(err)

@@ -14,9 +14,9 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/weftsync/weft/integration/local"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // client is a socket in a room. It times a patch from its scheduled send time to its ack, and to its

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -23,54 +21,6 @@ func numberAfter(text, label string) (n float64) {
 	_, rest, _ := strings.Cut(text, label)
 	_, _ = fmt.Sscan(rest, &n) // n stays 0 on error
 	return n
-}
-
-// cpuTime returns a process's user and system time so far.
-func cpuTime(pid int) time.Duration {
-	stat := readProc(fmt.Sprint(pid, "/stat"))
-	return sumTicks(stat[strings.LastIndexByte(stat, ')')+1:], 11, 12)
-}
-
-// treeCPUTime returns the CPU time so far of a process and all its descendants, including those that have ended.
-func treeCPUTime(pid int) time.Duration {
-	stat := readProc(fmt.Sprint(pid, "/stat"))
-	total := sumTicks(stat[strings.LastIndexByte(stat, ')')+1:], 11, 12, 13, 14)
-	threads, _ := os.ReadDir(fmt.Sprint("/proc/", pid, "/task")) // a process that has ended has none
-	for _, thread := range threads {
-		for field := range strings.FieldsSeq(readProc(fmt.Sprint(pid, "/task/", thread.Name(), "/children"))) {
-			child, _ := strconv.Atoi(field) // the kernel writes only numbers
-			total += treeCPUTime(child)
-		}
-	}
-	return total
-}
-
-// idleTime returns the time so far in which the machine's cores had nothing to run, and the number of those cores.
-func idleTime() (idle time.Duration, cores int) {
-	stat := readProc("stat")
-	return sumTicks(stat, 4, 5), strings.Count(stat, "\ncpu")
-}
-
-// idleTimeOf returns the time so far in which one core had nothing to run.
-func idleTimeOf(core int) time.Duration {
-	_, line, _ := strings.Cut(readProc("stat"), fmt.Sprintf("\ncpu%d ", core))
-	return sumTicks(line, 3, 4)
-}
-
-// busyTime returns the machine's total user, nice and system time so far. Like process times, it
-// excludes interrupts.
-func busyTime() time.Duration { return sumTicks(readProc("stat"), 1, 2, 3) }
-
-const tick = time.Second / 100 // the unit of CPU times in /proc
-
-func sumTicks(text string, columns ...int) (total time.Duration) {
-	for column, field := range strings.Fields(text) {
-		if slices.Contains(columns, column) {
-			ticks, _ := strconv.ParseInt(field, 10, 64) // 0 on error
-			total += time.Duration(ticks) * tick
-		}
-	}
-	return total
 }
 
 // residentMemory returns a process's resident memory in bytes.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/replay"
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // boardCost is what one board takes of a node.

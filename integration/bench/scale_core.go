@@ -37,26 +37,30 @@ func measureCore(r *rig) {
 		return
 	}
 	all := r.findLimits(setups, setups[0].typicalLimit(), nil)
-	plannedP50 := column[limit]{"edit p50 at two thirds, ms", "%.1f", func(l limit) float64 { return l.planned.edits.p50 }}
 	printTable(fmt.Sprintf("The users that one core (%s) holds, %s:", cpuModel(), heldConditions), all, limit.interference,
-		append(columnsOf(func(l limit) step { return l.held }, coreColumns...), plannedP50)...)
+		columnsOf(func(l limit) step { return l.held }, coreColumns...)...)
 	if published := all[0]; published.setup.isPublished {
 		for _, s := range all[1:] {
 			printRatio("users, to the published server's, "+s.setup.String(), s.values(limit.users), published.values(limit.users))
 		}
 	}
 	printBuildRatios("users", all, limit.users)
-	printBuildRatios("edit p50 at two thirds", all, plannedP50.value)
+	printSteady("At two thirds of that:", collect(all, func(s series[limit]) series[steady] {
+		return series[steady]{s.setup, collect(s.rounds, func(l limit) steady { return l.planned })}
+	}))
 }
 
 func measureCoreAtFixedLoad(r *rig, setups []setup) {
-	all := alternate(r, setups, func(s *stage) (result step) {
+	printSteady(fmt.Sprintf("A fixed load on one core (%s):", cpuModel()), alternate(r, setups, func(s *stage) steady {
 		s.resize(s.users)
-		s.withProfiles(s.nodes, s.stepLength(), func() { result = s.measureFor("measured", s.stepLength()) })
-		return result
-	})
-	printTable(fmt.Sprintf("A fixed load on one core (%s):", cpuModel()), all, step.interference, append(slices.Clip(coreColumns), cursorRate)...)
-	for _, c := range []column[step]{editP50, editP99, joinP99, nodesPerFrame} {
+		return s.measureSteady("measured", s.stepLength())
+	}))
+}
+
+func printSteady(title string, all []series[steady]) {
+	stepOf := func(s steady) step { return s.step }
+	printTable(title, all, steady.interference, slices.Concat(columnsOf(stepOf, coreColumns...), columnsOf(stepOf, cursorRate), steadyColumns)...)
+	for _, c := range slices.Concat(columnsOf(stepOf, editP50, editP99, joinP99, nodesPerFrame), steadyColumns) {
 		printBuildRatios(c.title, all, c.value)
 	}
 }

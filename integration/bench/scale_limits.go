@@ -32,7 +32,7 @@ func (s *stage) search(guess int) limit {
 	if s.setup.hasOwnCore && l.held.users > 0 {
 		s.crowd.Pause(recoveryPause)
 		s.resize(max(minUsers, plannedShareOf(l.held.users)))
-		l.planned = s.measureFor("at two thirds", s.duration)
+		l.planned = s.measureSteady("at two thirds", s.duration)
 	}
 	return l
 }

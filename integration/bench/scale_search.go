@@ -11,7 +11,7 @@ const (
 // means that there was none.
 type limit struct {
 	held, failed step
-	planned      step // at two thirds of the limit; only the part core measures it
+	planned      steady // at two thirds of the limit; only the part core measures it
 }
 
 // findLimit measures a guess, and moves away from it until the outcome changes. Its first two moves are a tenth, and each

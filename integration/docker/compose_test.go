@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/authz/jwtauth"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // postgresEntrypoint does what the published image does with the variables that compose.yaml sets.

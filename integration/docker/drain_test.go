@@ -20,9 +20,9 @@ import (
 	"github.com/testcontainers/testcontainers-go"
 
 	"github.com/weftsync/weft/authz/jwtauth"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // TestDrainKeepsItsPace terminates a node with many sockets. Clients reconnect to the other nodes

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/docker/faults"
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // A power failure costs Redis the last seconds of its file, which hold more checkpoints and trims

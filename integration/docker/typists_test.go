@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/docker/faults"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // conditionsFormat is the first format version with conditional edits.

@@ -11,9 +11,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/integration/docker/faults"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // nextBinary builds Weft with an extra field in every format that nodes share.

@@ -13,9 +13,9 @@ import (
 	"github.com/testcontainers/testcontainers-go/wait"
 
 	"github.com/weftsync/weft/authz/jwtauth"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 const (

@@ -9,10 +9,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/redistest"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 func TestAppPassesItsOwnTests(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 
 	"github.com/weftsync/weft"
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire/canvas"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/wefttest"
 	"github.com/weftsync/weft/wsconn"

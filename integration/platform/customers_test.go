@@ -15,11 +15,11 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/integration/local"
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
+	"github.com/weftsync/weft/internal/wire/apiv1"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // shell runs commands in one folder, as an operator does.

@@ -13,9 +13,9 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/integration/local"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // archivedSite is an archive, and the single nodes that take turns on it. They save only when they must.

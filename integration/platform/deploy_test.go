@@ -24,10 +24,10 @@ import (
 
 	"github.com/weftsync/weft/authz/apikeys"
 	"github.com/weftsync/weft/authz/jwtauth"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/integration/local"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // smallDisk is a node on a file system of 16 MiB, with default settings.

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/local"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
 	"github.com/weftsync/weft/internal/testutil/testrand"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 var kills = flag.Int("kills", 0, "how often each node is killed; by default 30 times, or 3 with an archive, whose takeover takes seconds")

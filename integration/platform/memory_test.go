@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/local"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 const (

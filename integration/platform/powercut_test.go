@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/local"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/testrand"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 var cuts = flag.Int("cuts", 0, "at how many random moments the power is cut; by default 30, or 4 with an archive, whose takeover takes seconds")

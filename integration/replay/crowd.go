@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // RoomSize is the usual number of users in a room.

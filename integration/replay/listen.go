@@ -15,9 +15,9 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/internal/transport/rawtcp"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // retry is the published client's pause between two attempts to connect, with some jitter.
@@ -195,6 +195,9 @@ func (u *user) timeEdits(text []byte, now time.Duration) {
 		if w := u.crowd.windowAt(due); w != nil {
 			w.add(&w.edits, now-due)
 			w.arrived.Add(1)
+			if now-due > SlowEdit {
+				w.lastSlow.Store(int64(now - w.from))
+			}
 		}
 	}
 }

@@ -19,6 +19,8 @@ type Result struct {
 	Delivered float64
 	// Edits and Cursors are the times from when a frame was due until another user had it, in ascending order.
 	Edits, Cursors []time.Duration
+	// LastSlowEdit is when the last edit arrived that took longer than [SlowEdit], from the start of the measured time.
+	LastSlowEdit time.Duration
 	// Steps are the times between two positions of a cursor that kept moving, in ascending order.
 	Steps []time.Duration
 	// Acks are the times from the sending of an edit until its ack, in ascending order. An edit that is repeated on a new socket
@@ -35,6 +37,9 @@ type Result struct {
 	AfterWarmUp time.Duration
 }
 
+// SlowEdit is half of the time that the benchmarks allow an edit.
+const SlowEdit = 50 * time.Millisecond
+
 // All returns the times of edits and cursors together, in ascending order.
 func (r Result) All() []time.Duration {
 	return slices.Sorted(slices.Values(slices.Concat(r.Edits, r.Cursors)))
@@ -43,7 +48,7 @@ func (r Result) All() []time.Duration {
 // window collects the result for the frames that are due between two times of the crowd's clock.
 type window struct {
 	from                        time.Duration
-	to                          atomic.Int64
+	to, lastSlow                atomic.Int64
 	frames, bytes, due, arrived atomic.Int64
 
 	mu                                         sync.Mutex
@@ -120,7 +125,8 @@ func (c *Crowd) Measure(during func()) Result {
 		Duration: end - w.from, Frames: w.frames.Load(), Bytes: w.bytes.Load(),
 		Delivered: float64(w.arrived.Load()) / float64(max(1, w.due.Load())),
 		Edits:     sorted(w.edits), Cursors: sorted(w.cursors), Steps: sorted(w.steps), Acks: sorted(w.acks), Outages: sorted(w.outages),
-		Closed: c.closed.Load() - closed, Refused: c.refused.Load() - refused, Joins: sorted(w.joins), Lags: sorted(w.lags),
+		LastSlowEdit: time.Duration(w.lastSlow.Load()),
+		Closed:       c.closed.Load() - closed, Refused: c.refused.Load() - refused, Joins: sorted(w.joins), Lags: sorted(w.lags),
 	}
 }
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/rollback"
-	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
+	"github.com/weftsync/weft/internal/storage/writebehind"
+	"github.com/weftsync/weft/internal/text/setting"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -36,7 +36,7 @@ func (n *Node) AwaitArchive(ctx context.Context, try func(context.Context) error
 		case err == nil:
 			return nil
 		case errors.Is(err, archive.ErrUnfit):
-			return n.Spelling.Invalid(setting.ArchiveURL, n.withLostArchiveAdvice(err))
+			return n.Env.Spelling.Invalid(setting.ArchiveURL, n.withLostArchiveAdvice(err))
 		case errors.Is(err, wal.ErrUnfit):
 			return n.unfitWAL(err)
 		case last == nil && ctx.Err() == nil:
@@ -147,7 +147,7 @@ func (n *Node) archiveFindings(s room.ArchiveStatus) (list []driver.Finding) {
 // behind. Neither is a reason to send clients elsewhere: rooms in use go on, and other nodes have the
 // same archive.
 func ArchiveLines(s room.ArchiveStatus, interval time.Duration) (lines []string) {
-	if warning := rollback.Warning(s.WentBack); warning != "" {
+	if warning := writebehind.RollbackWarning(s.WentBack); warning != "" {
 		lines = append(lines, "archive: "+warning)
 	}
 	behind := fmt.Sprintf("%s behind (rooms that wait: %d)", shorttext.Duration(s.Lag.Round(time.Second)), s.Pending)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/assembly/revoke"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
@@ -104,18 +104,4 @@ func (n *Node) UseRevocations(ctx context.Context, revoked *revoke.List) {
 	defer cancel()
 	_, _ = revoked.All(ctx)
 	n.revoked.Store(revoked)
-}
-
-// revocations returns the revocation list, which is stored with the rooms if they are persistent.
-func revocations(rooms roomHost) *revoke.List {
-	if kept, ok := rooms.host().(revoke.Memos); ok {
-		return revoke.New(kept)
-	}
-	if l, ok := rooms.(*localRooms); ok {
-		if kept, ok := l.storage.Storage.(revoke.Memos); ok {
-			return revoke.New(kept)
-		}
-		return revoke.New(l.storage.memos)
-	}
-	return revoke.New(nil)
 }

@@ -6,8 +6,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster"
-	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/text/setting"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
@@ -25,6 +26,7 @@ type sharedRooms struct {
 // clusterNode is the subset of [cluster.Node] used here.
 type clusterNode interface {
 	room.Host
+	storage.Memos
 	Leave(ctx context.Context, c wire.Close) error
 }
 
@@ -36,7 +38,7 @@ func (n *Node) joinCluster(ctx context.Context) (_ *sharedRooms, err error) {
 	defer cancel()
 	config := n.Cluster
 	config.OnWait = onWait
-	config.Storage = n.Storage
+	config.Storage = n.Storage.Storage
 	if n.archived() {
 		if n.archive, err = n.OpenArchive(ctx); err != nil {
 			return nil, err
@@ -50,10 +52,10 @@ func (n *Node) joinCluster(ctx context.Context) (_ *sharedRooms, err error) {
 	}
 	node, err := cluster.Join(ctx, config)
 	if errors.Is(err, archive.ErrUnfit) {
-		return nil, n.Spelling.Invalid(setting.ArchiveURL, err)
+		return nil, n.Env.Spelling.Invalid(setting.ArchiveURL, err)
 	}
 	if errors.Is(err, cluster.ErrUnfit) {
-		return nil, n.Spelling.Invalid(setting.RedisURL, err)
+		return nil, n.Env.Spelling.Invalid(setting.RedisURL, err)
 	}
 	if err != nil {
 		return nil, err
@@ -105,6 +107,8 @@ func JoinTimeout(ctx context.Context, timeout time.Duration, report func(error),
 const migrationReportTimeout = 10 * time.Second
 
 func (s *sharedRooms) webhooks() *webhooks { return s.hooks }
+
+func (s *sharedRooms) memos() storage.Memos { return s.clusterNode }
 
 func (s *sharedRooms) host() room.Host { return s.clusterNode }
 

@@ -14,14 +14,18 @@ import (
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/cluster"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/wsconn"
 )
 
+type kept = storage.Memos
+
 // fakeNode records its calls and delegates Leave to a function.
 type fakeNode struct {
 	room.Host
+	kept
 	leave func(ctx context.Context) error
 	left  []wire.Close
 }
@@ -46,7 +50,7 @@ func TestSharedRoomsAreHandedOverBeforeExit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n := &Node{rooms: &sharedRooms{clusterNode: node, ended: func() {}}, sockets: sockets, stop: func() {}}
+		n := &Node{Config: Config{Env: driver.NewEnv("", nil)}, rooms: &sharedRooms{clusterNode: node, ended: func() {}}, sockets: sockets, stop: func() {}}
 		ready, taken := "", 0
 		node.leave = func(ctx context.Context) error {
 			ready = strings.Join(n.Health.Problems(), ", ")
@@ -90,3 +94,5 @@ func TestOnlyAMigrationExtendsTheStartTimeout(t *testing.T) {
 		}
 	})
 }
+
+var describe = storage.Describe

@@ -11,9 +11,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weftsync/weft/cluster"
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/text/setting"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/webhook"
@@ -24,7 +24,7 @@ import (
 // Config is what a node is made from.
 type Config struct {
 	// Rooms is for a single node, and Cluster for a node whose Cluster.Redis is set. The node fills in their storage, and
-	// gives them and Sockets the Budget, Logger, Metrics and a journal.
+	// gives them and Sockets the Env, Logger and Metrics.
 	Rooms   room.Config
 	Cluster cluster.Config
 	Sockets wsconn.Config
@@ -38,7 +38,7 @@ type Config struct {
 	OpenArchive func(context.Context) (*archive.Archive, error)
 	TakeArchive func(context.Context, *archive.Archive, archive.SingleConfig) (*archive.Single, error)
 	// Storage keeps the rooms if there is no archive. The caller closes it.
-	Storage room.Storage
+	Storage *storage.Description
 	// DataDir has a single node's webhook queue, and its rooms if there is neither an archive nor a Storage. If it is
 	// empty, the queue is temporary.
 	DataDir string
@@ -49,12 +49,11 @@ type Config struct {
 	// saves that do not come from [Node.End].
 	StartTimeout, DrainTimeout, ShutdownTimeout time.Duration
 
-	Budget          *budget.Budget // may be nil
+	// The Invalid of Env's Spelling is required.
+	Env             *driver.Env
 	Logger          *slog.Logger
 	Metrics         *prometheus.Registry
 	Version, Commit string
-	// Spelling is how messages name the settings. Its Invalid is required.
-	Spelling setting.Spelling
 }
 
 // Webhooks says where room events go.
@@ -64,14 +63,11 @@ type Webhooks struct {
 	Timeout      time.Duration // of one attempt; 0 selects the sender's default
 }
 
-// share passes the budget, logger, spelling, metrics and journal to the parts.
+// share passes the environment, logger and metrics to the parts.
 func (c *Config) share() {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
-	c.Rooms.Spelling, c.Cluster.Spelling, c.Sockets.Spelling = c.Spelling, c.Spelling, c.Spelling
-	events := journal.New(c.Name())
-	c.Rooms.Budget, c.Rooms.Logger, c.Rooms.Journal = c.Budget, c.Logger, events
-	c.Cluster.Budget, c.Cluster.Logger, c.Cluster.Journal = c.Budget, c.Logger, events
-	c.Sockets.Budget, c.Sockets.Logger, c.Sockets.Journal = c.Budget, c.Logger, events
+	c.Rooms, c.Cluster = driver.Within(c.Env, c.Rooms), driver.Within(c.Env, c.Cluster)
+	c.Rooms.Logger, c.Cluster.Logger, c.Sockets.Logger = c.Logger, c.Logger, c.Logger
 	c.Cluster.Registerer, c.Sockets.Registerer = c.Metrics, c.Metrics
 	c.Cluster.Version = c.Version
 	c.Rooms.DrainRate = c.Cluster.DrainRate
@@ -85,10 +81,12 @@ func (c *Config) Name() string {
 
 // errStartTimeout says that StartTimeout has passed.
 func (c *Config) errStartTimeout() error {
-	return errors.New(c.Spelling.Of(setting.StartTimeoutExceeded))
+	return errors.New(c.Env.Spelling.Of(setting.StartTimeoutExceeded))
 }
 
 func (c *Config) archived() bool { return c.OpenArchive != nil }
+
+func (c *Config) hasAppStorage() bool { return c.Storage.Kind == storage.App }
 
 // Defaults returns those defaults of `weft serve` that differ from the zero values of the parts, or that a node reads itself.
 func Defaults() Config {
@@ -98,7 +96,7 @@ func Defaults() Config {
 			Compression: true, HandshakeTimeout: 10 * time.Second,
 			MaxSessionsPerClient: 20, MaxJoinsPerSecond: 100, MaxFramesPerSecond: 1000, MaxBytesPerSecond: 16 << 20,
 		},
-		DataDir:      "./data",
+		Storage: storage.Describe(nil), DataDir: "./data",
 		StartTimeout: time.Minute, DrainTimeout: 45 * time.Second, ShutdownTimeout: 30 * time.Second,
 	}
 }

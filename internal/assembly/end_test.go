@@ -13,6 +13,7 @@ import (
 
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
@@ -70,8 +71,8 @@ func endOn(t *testing.T, storage *fakeStorage, edit bool) (socket *fakeSocket, l
 		}
 		session.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"k/A":{"_exists":true}}]}`))
 	}
-	local := &localRooms{Manager: rooms, storage: openStorage{Storage: storage, closer: storage}, log: logger, unwatch: func() {}}
-	n := &Node{Config: Config{Cluster: cluster.Config{DrainRate: 1000}, ShutdownTimeout: time.Minute}, rooms: local, sockets: sockets, stop: func() {}}
+	local := &localRooms{Manager: rooms, storage: openStorage{Description: describe(storage), closer: storage}, log: logger, unwatch: func() {}}
+	n := &Node{Config: Config{Env: driver.NewEnv("", nil), Storage: describe(nil), Cluster: cluster.Config{DrainRate: 1000}, ShutdownTimeout: time.Minute}, rooms: local, sockets: sockets, stop: func() {}}
 	err = n.End(time.Minute, time.Time{}, func() {})
 	return socket, lines.String(), err
 }

@@ -7,15 +7,13 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/store/archive"
 )
 
 // KeepFilesIn gives the rooms of an application's storage a place for their files.
 func (c *Config) KeepFilesIn(b archive.Backend) {
-	kept := filestore.New(fileBackend{b})
-	filestore.SetStore(&c.Rooms, kept)
-	filestore.SetStore(&c.Cluster, kept)
+	c.Env.SeparateFiles = filestore.New(fileBackend{b})
 }
 
 // fileBackend implements [filestore.Objects].

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/rollback"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/storage/writebehind"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/roomhttp"
 )
@@ -61,17 +61,17 @@ func (n *Node) localFindings() []driver.Finding {
 		return []driver.Finding{{Effect: driver.RoomsClosed, Cause: lines[0], Advice: []string{"send people to the node that has the archive"}}}
 	}
 	rooms, ok := n.Host().(*room.Manager)
-	if !ok || n.archived() || isAppStorage(n.Storage) { // those storages have a check
+	if !ok || n.archived() || n.hasAppStorage() { // those storages have a check
 		return nil
 	}
 	list := unsavedFindings(unsavedLines(rooms.Stats().Unsaved))
-	if folder, ok := rooms.Driver().Storage.(driver.Spacious); ok && !folder.HasSpace(0) {
+	if !rooms.Driver().HasSpace(0) {
 		list = append(list, n.fullFinding("the data folder", errLittleSpace))
 	}
 	return list
 }
 
-// errLittleSpace is why a folder refuses files before its disk is full; see [driver.Spacious].
+// errLittleSpace is why a folder refuses files before its disk is full.
 var errLittleSpace = errors.New("less than 5 % of its disk is free, and the rest is reserved for edits")
 
 // fullFinding describes a storage without space. Edits that are not saved for that reason have findings of their own.
@@ -168,7 +168,7 @@ func explain(line string) driver.Finding {
 		return with(driver.Slow, "the write-ahead log is "+text, "check the load on its disk or database")
 	case topic == "wal": // edits wait unacknowledged, as they do while Redis is full
 		return with(driver.NotSaved, "the write-ahead log is "+text, "check that its disk or database is available and has space")
-	case topic == "archive" && strings.HasPrefix(text, rollback.Heading):
+	case topic == "archive" && strings.HasPrefix(text, writebehind.RollbackHeading):
 		cause, steps, _ := strings.Cut(text, ": ")
 		return driver.Finding{Effect: driver.WorkLost, Cause: "the archive " + cause, Advice: strings.Split(steps, "; ")}
 	case topic == "archive":

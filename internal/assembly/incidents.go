@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/observe/journal"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weftsync/weft/internal/roomfile"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
 )
@@ -91,7 +91,7 @@ func isRoomFile(path string) bool {
 	}
 	text, err := os.ReadFile(path)
 	if err == nil {
-		_, err = roomfile.Parse(text)
+		_, err = storage.ParseRoomFile(text)
 	}
 	return err == nil
 }

@@ -9,8 +9,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/weftsync/weft/internal/assembly/revoke"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 )
 
 // TakenOverMemo names the archive's memo with the fingerprint of the data folder that was last taken over. It keeps a
@@ -19,11 +18,8 @@ const TakenOverMemo = "data-folder"
 
 // isTakenOver reports whether the node's archive is known to have taken a data folder over, as the folder is now.
 func (n *Node) isTakenOver(ctx context.Context, dir string) bool {
-	memos, ok := n.Host().(revoke.Memos)
-	if local, isLocal := n.rooms.(*localRooms); isLocal {
-		memos, ok = local.storage.Storage.(revoke.Memos)
-	}
-	if !ok {
+	memos := n.rooms.memos()
+	if memos == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.StartTimeout)

@@ -18,7 +18,7 @@
 //	spool.go             the undelivered events that a single node leaves to the next
 //	appstorage.go        the failures of an application's storage, and rooms that it leaves behind
 //	filebackend.go       files beside an application's storage
-//	health.go, memory.go health checks and metrics, and the memory limit
+//	health.go            health checks and metrics
 //	findings.go          the checks' results for the API, in terms of what users notice
 package assembly
 
@@ -100,7 +100,7 @@ func (n *Node) Open(ctx context.Context) (err error) {
 	n.watchArchive(n.Host())
 	n.shareKeyState()
 	n.shareFindings()
-	n.UseRevocations(ctx, revocations(n.rooms))
+	n.UseRevocations(ctx, revoke.New(n.rooms.memos()))
 	n.hooks.Store(n.rooms.webhooks())
 	if err := n.openFiles(); err != nil {
 		return errors.Join(err, n.Drop())
@@ -113,7 +113,7 @@ func (n *Node) openFiles() error {
 		return nil
 	}
 	c := *n.Files
-	c.Host, c.Budget, c.Registerer = n.Host(), n.Budget, n.Metrics
+	c.Host, c.Registerer = n.Host(), n.Metrics
 	service, err := files.New(c)
 	n.files.Store(service)
 	return err
@@ -136,8 +136,8 @@ func (n *Node) Sender() *webhook.Sender {
 // API returns the config of the open rooms' HTTP API. The caller adds who may use it.
 func (n *Node) API() roomhttp.Config {
 	c := roomhttp.Config{
-		Host: n.Host(), Node: n.Name(), Limits: n.Rooms.Limits, Budget: n.Budget, Logger: n.Logger, Registerer: n.Metrics,
-		Revocations: n.Revocations(), Version: n.Version, Files: n.files.Load(), Health: n.findings, Spelling: n.Spelling,
+		Host: n.Host(), Node: n.Name(), Limits: n.Rooms.Limits, Logger: n.Logger, Registerer: n.Metrics,
+		Revocations: n.Revocations(), Version: n.Version, Files: n.files.Load(), Health: n.findings,
 	}
 	if hooks := n.hooks.Load(); hooks != nil {
 		c.Webhooks = hooks.desk()
@@ -149,7 +149,7 @@ func (n *Node) API() roomhttp.Config {
 func (n *Node) OpenSockets(rooms wsconn.Rooms) (_ *wsconn.Server, err error) {
 	c := n.Sockets
 	c.Rooms, c.Authorizer = rooms, n.auth
-	if local, ok := n.rooms.(*localRooms); ok && isAppStorage(n.Storage) {
+	if local, ok := n.rooms.(*localRooms); ok && n.hasAppStorage() {
 		c.Rooms = local // for its CloseAll
 	}
 	if n.Webhooks != nil {
@@ -226,7 +226,7 @@ func (n *Node) Unsaved() string { return n.rooms.unsaved() }
 func (n *Node) End(drainTimeout time.Duration, saveDeadline time.Time, stopListening func()) error {
 	defer n.stop()
 	n.Health.Set(ShuttingDown)
-	n.Host().Driver().Requests.Stop()
+	n.Env.Requests.Stop()
 	n.sockets.Refuse()
 	stopListening()
 	// A single node saves only after its sockets are closed, so by default that takes two seconds at most.

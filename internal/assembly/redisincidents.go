@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 )
 
 // The nodes can store their events about Redis only once it is back. So these events count however old their own times are.

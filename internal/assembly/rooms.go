@@ -8,10 +8,10 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/internal/transient"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/transient"
+	"github.com/weftsync/weft/internal/text/setting"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
@@ -28,6 +28,8 @@ type roomHost interface {
 	finish(err error) error
 	// webhooks returns the rooms' webhooks, or nil.
 	webhooks() *webhooks
+	// memos returns what is stored with the rooms, or nil.
+	memos() storage.Memos
 	// drop replaces End and finish if no sockets were ever served.
 	drop() error
 	// unsaved says what would be lost if the process ended now.
@@ -50,7 +52,7 @@ func (n *Node) newLocalRooms(ctx context.Context) (*localRooms, error) {
 	}
 	config := n.Rooms
 	config.Storage = storage.Storage
-	if n.archived() || isAppStorage(n.Storage) {
+	if n.archived() || n.hasAppStorage() {
 		config.SavesAtOnce = cmp.Or(config.SavesAtOnce, maxConcurrentRemoteSaves)
 	}
 	if config.Timings, err = wsconn.NewRoomTimings(n.Metrics); err != nil {
@@ -66,7 +68,7 @@ func (n *Node) newLocalRooms(ctx context.Context) (*localRooms, error) {
 	}
 	rooms := room.NewManager(config)
 	n.Health.setReadinessCheck(func() []string {
-		if n.archived() || isAppStorage(n.Storage) { // its failures are reported, but rooms in use go on
+		if n.archived() || n.hasAppStorage() { // its failures are reported, but rooms in use go on
 			return append(cordonLines(rooms.State()), storage.fence.lines()...)
 		}
 		return append(cordonLines(rooms.State()), unsavedLines(rooms.Stats().Unsaved)...)
@@ -95,7 +97,7 @@ func (l *localRooms) CloseAll(ctx context.Context, c wire.Close) error {
 	if f := l.storage.fence; f != nil && errors.Is(context.Cause(f.ctx), archive.ErrFenced) {
 		ctx = context.WithoutCancel(ctx)
 	}
-	if isAppStorage(l.storage.Storage) {
+	if l.storage.Kind == storage.App {
 		ctx = driver.WithGiveUp(ctx, transient.KeepsRejecting)
 	}
 	return l.Manager.CloseAll(ctx, c)
@@ -103,8 +105,8 @@ func (l *localRooms) CloseAll(ctx context.Context, c wire.Close) error {
 
 // finish closes the storage. It returns an error if rooms were not saved, and logs which ones.
 func (l *localRooms) finish(err error) error {
-	if kept, ok := l.storage.Storage.(interface{ NotAllSaved() }); ok && err != nil {
-		kept.NotAllSaved()
+	if err != nil {
+		l.storage.NotAllSaved()
 	}
 	if errors.Is(err, room.ErrStillSaving) {
 		return err // the storage is still in use
@@ -139,6 +141,8 @@ func (l *localRooms) unsaved() string {
 	return fmt.Sprintf("%s, %q", text, rooms)
 }
 
+func (l *localRooms) memos() storage.Memos { return l.storage.Memos }
+
 func (l *localRooms) host() room.Host { return l.Manager }
 
 func (l *localRooms) drop() error {
@@ -171,10 +175,9 @@ func errorList(err error) []error {
 
 // openStorage is a storage and its optional closer.
 type openStorage struct {
-	room.Storage
+	*storage.Description
 	closer io.Closer
-	fence  *fence       // nil without an archive
-	memos  revoke.Memos // for a Storage that cannot keep the revocations, or nil
+	fence  *fence // nil without an archive
 }
 
 // openStore opens the configured storage. Failures are errors of the config, except when another process
@@ -183,14 +186,14 @@ func (n *Node) openStore(ctx context.Context) (openStorage, error) {
 	if n.archived() {
 		return n.openSingle(ctx)
 	}
-	if n.Storage != nil {
+	if n.Storage.Kind != storage.None {
 		return n.openAppStorage()
 	}
 	files, err := n.openFolder(n.DataDir)
 	if err != nil {
 		return openStorage{}, err
 	}
-	return openStorage{Storage: files, closer: files}, nil
+	return openStorage{Description: storage.Describe(files), closer: files}, nil
 }
 
 // openFolder opens the data folder, or a folder in it.
@@ -200,7 +203,7 @@ func (n *Node) openFolder(dir string) (*store.File, error) {
 	case errors.Is(err, store.ErrInUse):
 		return nil, err
 	case err != nil:
-		return nil, n.Spelling.Invalid(setting.DataDir, err)
+		return nil, n.Env.Spelling.Invalid(setting.DataDir, err)
 	}
 	for _, note := range files.Notes() {
 		n.Logger.Warn(note)

@@ -7,8 +7,10 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
@@ -32,10 +34,11 @@ func (n *Node) openSingle(ctx context.Context) (openStorage, error) {
 	f := &fence{archive: a, timeout: n.ShutdownTimeout, needed: make(chan struct{})}
 	f.ctx, f.raise = context.WithCancelCause(context.Background())
 	onHandoverRequest := func(successor string) { f.raise(fmt.Errorf("%w to the node %q", errHandedOver, successor)) }
-	if f.single, err = n.TakeArchive(ctx, a, archive.SingleConfig{Name: n.Name(), Spelling: n.Spelling, OnAsked: onHandoverRequest, OnFenced: f.raise}); err != nil {
+	config := driver.Within(n.Env, archive.SingleConfig{Name: n.Name(), OnAsked: onHandoverRequest, OnFenced: f.raise})
+	if f.single, err = n.TakeArchive(ctx, a, config); err != nil {
 		return openStorage{}, err
 	}
-	return openStorage{Storage: f.single, closer: f, fence: f}, nil
+	return openStorage{Description: storage.Describe(f.single), closer: f, fence: f}, nil
 }
 
 var (

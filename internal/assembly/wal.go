@@ -8,10 +8,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/internal/histogram"
-	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/observe/histogram"
+	"github.com/weftsync/weft/internal/storage/wal"
+	"github.com/weftsync/weft/internal/text/setting"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -19,7 +19,7 @@ import (
 // prepareWAL creates and reads the log's folder or table. It comes before the archive is taken, so that a node whose log
 // cannot work displaces no running node.
 func (n *Node) prepareWAL(ctx context.Context, a *archive.Archive) error {
-	segments := wal.StorageInfoOf(a).Segments
+	segments := a.Traits().Log().Segments
 	switch place := n.Rooms.WAL; place {
 	case "":
 		return nil
@@ -32,7 +32,7 @@ func (n *Node) prepareWAL(ctx context.Context, a *archive.Archive) error {
 
 // unfitWAL returns the error for a log that cannot be opened.
 func (n *Node) unfitWAL(err error) error {
-	return n.Spelling.Invalid(setting.WAL, fmt.Errorf("%w; or set %s, with which a crash loses the latest edits", err, n.Spelling.Of(setting.WALOff)))
+	return n.Env.Spelling.Invalid(setting.WAL, fmt.Errorf("%w; or set %s, with which a crash loses the latest edits", err, n.Env.Spelling.Of(setting.WALOff)))
 }
 
 // openWAL opens the manager's log.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster"
-	"github.com/weftsync/weft/internal/osfile"
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/room/webhook"
 	"github.com/weftsync/weft/store"
 	"github.com/weftsync/weft/wsconn"

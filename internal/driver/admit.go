@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/memory/cost"
 )
 
 // A room carries out whatever it is sent, so an API request reserves the room's work first; see package cost.

@@ -1,6 +1,6 @@
 package driver
 
-import "github.com/weftsync/weft/internal/budget"
+import "github.com/weftsync/weft/internal/memory/budget"
 
 // Backlog holds a session's messages while a large diff is being built for it, because they must
 // not be sent before the diff. The zero value is empty.
@@ -62,4 +62,12 @@ func (b *Backlog[T]) End() []T {
 	waiting := b.waiting
 	*b = Backlog[T]{}
 	return waiting
+}
+
+// Reuse gives an empty backlog the result of [Backlog.End], so that short waits allocate nothing.
+func (b *Backlog[T]) Reuse(list []T) {
+	const maxReused = 64
+	if clear(list); cap(list) <= maxReused {
+		b.waiting = list[:0]
+	}
 }

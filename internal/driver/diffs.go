@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -24,6 +24,8 @@ type Diffs[W comparable] struct {
 	// Send delivers a frame, which is zero if the diff is empty. It is called with no lock held. The
 	// frame counts against the budget until Send returns.
 	Send func(room string, to []W, f wire.Frame)
+	// Deflates, if set, reports whether a recipient takes a deflated frame, which never has all its text in memory.
+	Deflates func(W) bool
 	// Link, if set, delays the diffs of recipients that cannot take more yet.
 	Link Link[W]
 
@@ -45,11 +47,12 @@ type Link[W any] interface {
 const RequestTimeLimit = 30 * time.Second
 
 type pendingDiff[W comparable] struct {
-	room    string
-	diff    *output.Diff
-	first   W
-	waiters map[W]bool // guarded by Diffs.mu
-	cancel  context.CancelFunc
+	room     string
+	diff     *output.Diff
+	deflated bool
+	first    W
+	waiters  map[W]bool // guarded by Diffs.mu
+	cancel   context.CancelFunc
 
 	narrowed *output.Diff // diff after its search; owned by the build
 }
@@ -59,16 +62,17 @@ type pendingDiff[W comparable] struct {
 // abandoned when ctx ends or no one waits for it any more, and a search also after [RequestTimeLimit].
 func (d *Diffs[W]) Want(ctx context.Context, room string, diff *output.Diff, who W) (over <-chan struct{}) {
 	d.Cancel(room, who)
+	deflated := d.Deflates != nil && d.Deflates(who)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, p := range d.pending {
-		if p.room == room && p.diff.Same(diff) && (d.Link == nil || d.Link.Together(p.first, who) || !d.Link.Behind(p.first)) {
+		if p.room == room && p.deflated == deflated && p.diff.Same(diff) && (d.Link == nil || d.Link.Together(p.first, who) || !d.Link.Behind(p.first)) {
 			p.waiters[who] = true
 			return nil
 		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	p := &pendingDiff[W]{room: room, diff: diff, first: who, waiters: map[W]bool{who: true}, cancel: cancel}
+	p := &pendingDiff[W]{room: room, diff: diff, deflated: deflated, first: who, waiters: map[W]bool{who: true}, cancel: cancel}
 	done := make(chan struct{})
 	d.pending = append(d.pending, p)
 	d.Go(func() {
@@ -125,8 +129,6 @@ func (d *Diffs[W]) build(ctx context.Context, p *pendingDiff[W]) (built bool) {
 	if d.Link != nil {
 		d.Link.Await(ctx, p.first)
 	}
-	claim := d.Budget.Claim(budget.Sending).For(p.room)
-	defer claim.Free()
 	size := 0
 	var err error
 	measure := func() {
@@ -137,13 +139,18 @@ func (d *Diffs[W]) build(ctx context.Context, p *pendingDiff[W]) (built bool) {
 			size = p.narrowed.Size()
 		}
 	}
-	if !compute(ctx, d.CPU, flow.Work(p.room, p.diff.Bound()), measure) || err != nil || !claim.Grow(ctx.Done(), size) {
+	if !compute(ctx, d.CPU, flow.Work(p.room, p.diff.Bound()), measure) || err != nil {
 		return false
 	}
+	grant, err := d.Budget.Acquire(ctx, budget.Ask{For: budget.Sending, Bytes: size, Key: p.room, Awaited: d.Link != nil}) // in a cluster, a large message may wait for it
+	if err != nil {
+		return false
+	}
+	defer grant.Release()
 	var f wire.Frame
 	compute(ctx, d.CPU, flow.Work(p.room, size), func() {
 		if built = d.Link == nil || !d.Link.Behind(p.first); built {
-			f = p.narrowed.Frame()
+			f = output.FrameOf(p.narrowed, p.deflated)
 		}
 	})
 	if !built {

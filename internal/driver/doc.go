@@ -2,10 +2,10 @@
 // cluster.Node. A job that both do belongs here, so that they cannot come to differ. Package hosttest
 // checks the result from outside.
 //
-//   - [Host] turns a backend's calls into requests.
+//   - [Env] is what a node's parts share, and [Host] turns a backend's calls into requests.
 //   - [Subscriber] is a session with its socket. [Inbound] parses and vets what it sends.
 //   - [Diffs] builds large diffs, while later messages wait in a [Backlog].
 //   - [Counts] coalesces client counts, [Cursors] counts moving cursors, and [CloseAtPace] drains sockets.
-//   - [Weight] reports memory to the budget, and [RoomMemory] decides which rooms fit.
+//   - [Weight] reports memory to the budget.
 //   - [Callbacks] calls the application.
 package driver

@@ -14,48 +14,36 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/overload"
-	"github.com/weftsync/weft/internal/rolename"
+	"github.com/weftsync/weft/internal/storage/filestore"
+	"github.com/weftsync/weft/internal/text/naming"
 	"github.com/weftsync/weft/internal/wire"
 )
 
 // Host has those methods of room.Host that are one request to a room, whose contracts that interface states. Its fields
 // are what Weft's own packages need of a manager or a node.
 type Host struct {
+	Env *Env
 	// Ask sends a request to a room. If the room refuses it, Ask returns both the answer and its Err.
 	Ask    func(ctx context.Context, room string, r *request.Request) (*request.Answer, error)
 	Limits wire.Limits
 	// Reserve waits until a room that has just been loaded has the given bytes to carry out an API request. It returns
-	// the errors of budget.Budget.Reserve. Otherwise the caller must call release, with whether the room has answered.
+	// the errors of a [budget.Refusable] ask. Otherwise the caller must call release, with whether the room has answered.
 	Reserve func(ctx context.Context, room string, r *request.Request, work int) (release func(answered bool), err error)
 	// Resident returns the bytes that a room takes in this process, without loading it.
 	Resident func(room string) int
-	// Storage may be a [Salvager].
-	Storage any
-	// Salvager takes the place of Storage for salvaging, unless it is nil.
-	Salvager Salvager
+	// Salvage makes a damaged room fit to be opened. It may be nil.
+	Salvage func(ctx context.Context, room string) error
+	// HasSpace reports whether the storage has space for some bytes beyond what clients may still need.
+	HasSpace func(bytes int64) bool
 	// Files is nil if the storage cannot keep files.
 	Files *filestore.Store
 	// Archive returns once an archive has a room's changes so far.
 	Archive func(ctx context.Context, room string) error
-	// Rules and Journal may be nil.
-	Rules   *rules.Rules
-	Journal *journal.Journal
-	// CPU is the limit on the host's heavy computation, or nil.
-	CPU *flow.CPU
-	// Load is the gauge that a cluster's node shares with its socket server, or nil.
-	Load *overload.Gauge
-	// Memory knows whether the host refuses rooms for lack of memory. It may be nil.
-	Memory *RoomMemory
+	Rules   *rules.Rules // may be nil
 	// EvictIdle has the rooms without sessions leave memory soon.
 	EvictIdle func()
 	// SaveSoon has the changed rooms saved without waiting for their interval. It does not block, and may be nil.
 	SaveSoon func()
-	// Requests tracks the HTTP requests for the host's rooms, or is nil.
-	Requests *Requests
 	// Node shows what the host does.
 	Node Node
 	// Single is set for a single node, and Cluster for a cluster's node.
@@ -67,6 +55,18 @@ type Host struct {
 	Findings func(ctx context.Context) []Finding
 	// Unfit says why the host's config lets it open no room, or is nil.
 	Unfit error
+}
+
+// Plain has the methods that room.Host and [Host] have alike. A manager and a node embed it.
+type Plain interface {
+	Say(ctx context.Context, room string, event json.RawMessage) error
+	Create(ctx context.Context, room string, s *document.Snapshot) (meta.Info, error)
+	Delete(ctx context.Context, room string, closedFor time.Duration) error
+	Export(ctx context.Context, room string) (*document.Snapshot, error)
+	Ban(ctx context.Context, room, client string, d time.Duration, reason string) error
+	Bans(ctx context.Context, room string) ([]meta.Ban, error)
+	Moderate(ctx context.Context, room string, m meta.Measure, d time.Duration) error
+	Measures(ctx context.Context, room string) ([]meta.Measure, error)
 }
 
 type (
@@ -251,7 +251,7 @@ func PermissionChange(p engine.Permission) engine.Grant {
 }
 
 // RoleChange returns the change to a grant that sets a role.
-func RoleChange(role string) engine.Grant { return engine.Grant{Role: rolename.Of(role)} }
+func RoleChange(role string) engine.Grant { return engine.Grant{Role: naming.RoleOf(role)} }
 
 // MetadataChange returns the change to a grant that replaces or clears the metadata.
 func MetadataChange(metadata json.RawMessage) engine.Grant {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/jsonid"
-	"github.com/weftsync/weft/internal/rolename"
+	"github.com/weftsync/weft/internal/text/jsonvalue"
+	"github.com/weftsync/weft/internal/text/naming"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -25,7 +25,7 @@ func ChooseRole(in *Inbound, g *engine.Grant) {
 		if set := rules.Current(in.config.Rules); set != nil {
 			defined = set.RoleOrder
 		}
-		g.Role = rolename.Choose(g.Roles, defined)
+		g.Role = naming.ChooseRole(g.Roles, defined)
 	}
 	g.Roles = nil
 }
@@ -64,7 +64,7 @@ func member(object json.RawMessage, name string) string {
 	if outer, inner, nested := strings.Cut(name, "."); nested && members[name] == nil && members != nil {
 		return member(members[outer], inner)
 	}
-	text, _ := jsonid.Text(members[name])
+	text, _ := jsonvalue.IDText(members[name])
 	return text
 }
 
@@ -80,7 +80,14 @@ func (x *Intake) identify(s InboundSession, set *rules.Set, presence *wire.List)
 		}
 	}
 	b := cmp.Or(x.bearer.Load(), &nobody)
-	result := set.Identify(presence, b.claim, x.identified != identified{set, b})
+	claim := func(name string) string {
+		if name != rules.RoleClaim {
+			return b.claim(name)
+		}
+		info, _ := s.Info() // the message of a session that has left is dropped
+		return engine.RoleName(&set.Logged, info.Role, info.Metadata)
+	}
+	result := set.Identify(presence, claim, x.identified != identified{set, b})
 	if result.HasIdentity {
 		x.identified = identified{set, b}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -41,7 +41,7 @@ type InboundConfig struct {
 	// Rules and Journal may be nil.
 	Rules   *rules.Rules
 	Journal *journal.Journal
-	// CPU limits the parsing of long messages. If it is nil, the Inbound has one of its own.
+	// CPU limits the parsing of long messages.
 	CPU *flow.CPU
 }
 
@@ -76,9 +76,6 @@ type RemoteSession interface {
 
 // NewInbound returns an Inbound whose authorizations are canceled when ctx ends.
 func NewInbound(ctx context.Context, c InboundConfig) *Inbound {
-	if c.CPU == nil {
-		c.CPU = flow.NewCPU(flow.HalfOfProcessors())
-	}
 	in := &Inbound{ctx: ctx, config: c}
 	in.malformed, in.refusals = rate.Sometimes{First: 5, Interval: time.Second}, rate.Sometimes{First: 5, Interval: time.Second}
 	in.unknownRoles = rate.Sometimes{First: 5, Interval: time.Minute}

@@ -13,8 +13,8 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/near"
-	"github.com/weftsync/weft/internal/rolename"
+	"github.com/weftsync/weft/internal/text/naming"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 // Ban bans a client or lifts its ban.
@@ -73,7 +73,7 @@ func (h Host) checkMeasure(m meta.Measure, d time.Duration) error {
 	case m.Role == nil:
 		return nil
 	}
-	if err := rolename.Check(*m.Role); err != nil {
+	if err := naming.CheckRole(*m.Role); err != nil {
 		return fmt.Errorf("the role %w", err)
 	}
 	return CheckRole(h.Rules, *m.Role)
@@ -93,5 +93,5 @@ func CheckRole(r *rules.Rules, role string) error {
 		return nil
 	}
 	names := RoleNames(r)
-	return fmt.Errorf("the rules have no role %q (they have %s)%s", role, strings.Join(names, ", "), near.Suggest("", role, names))
+	return fmt.Errorf("the rules have no role %q (they have %s)%s", role, strings.Join(names, ", "), shorttext.Suggest("", role, names))
 }

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/observe/journal"
+	"github.com/weftsync/weft/internal/observe/trace"
 	"github.com/weftsync/weft/internal/wire"
 )
 

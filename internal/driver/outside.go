@@ -3,7 +3,7 @@ package driver
 import (
 	"bytes"
 
-	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/text/usertext"
 	"github.com/weftsync/weft/internal/wire"
 )
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -25,7 +26,7 @@ func (s *permittedSession) Info() (info engine.SessionInfo, _ error) {
 func forwarded(t *testing.T, c InboundConfig, p engine.Permission, text string) *wire.Message {
 	t.Helper()
 	sent := []byte(text)
-	m, err := wire.NewParser(c.Limits).Parse(NewInbound(t.Context(), c).Receive(&permittedSession{permission: p}, new(Intake), sent))
+	m, err := wire.NewParser(c.Limits).Parse(NewInbound(t.Context(), withCPU(c)).Receive(&permittedSession{permission: p}, new(Intake), sent))
 	if err != nil || m.Kind == wire.Ignored || string(sent) != text {
 		t.Fatalf("%.200s was dropped or modified: %v", text, err)
 	}
@@ -68,4 +69,9 @@ func TestBackendsPatchesBringNoInternalMember(t *testing.T) {
 	if _, err := request.NewWrite(request.Write{Patches: []byte(`[{"e/c":{}}],"weft:tell":[{"e/c":{}}]`)}, wire.Limits{}); err == nil {
 		t.Error("the write is accepted")
 	}
+}
+
+func withCPU(c InboundConfig) InboundConfig {
+	c.CPU = flow.NewCPU(1)
+	return c
 }

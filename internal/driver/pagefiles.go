@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 )
 
 // Page is a client that an authorizer has admitted to a room's files.

@@ -3,10 +3,10 @@ package driver
 import (
 	"context"
 
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/memory/cost"
 )
 
 // NewRepair is [policy.NewRepair] within the memory of an API request, which holds the given bytes besides s. The

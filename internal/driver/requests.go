@@ -15,11 +15,11 @@ import (
 const ClientGrace = 3 * time.Second
 
 // Requests tracks the HTTP requests that use a host's rooms, so that a node that stops can let them finish. The API
-// and the socket server share it through [Host].
+// and the socket server share it through [Env].
 //
 // It is serving at first. [Requests.Stop] makes it stopping, in which state it still admits requests. [Requests.Finish]
-// closes it. So does [Requests.Interrupt], which also ends all waiting for clients. The zero value is ready, and a nil
-// *Requests admits everything. It is safe for concurrent use.
+// closes it. So does [Requests.Interrupt], which also ends all waiting for clients. The zero value is ready. It is
+// safe for concurrent use.
 type Requests struct {
 	mu       sync.Mutex
 	stopping bool
@@ -36,9 +36,6 @@ type Requests struct {
 // Begin admits a request, unless it is too late for that. Either way the caller must call done, and may do so more than
 // once. A response without an end, such as an event stream, calls done early.
 func (r *Requests) Begin() (done func(), admitted bool) {
-	if r == nil {
-		return func() {}, true
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed {
@@ -59,9 +56,6 @@ func (r *Requests) Begin() (done func(), admitted bool) {
 
 // Stop records that the node has begun to stop.
 func (r *Requests) Stop() {
-	if r == nil {
-		return
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stopping = true
@@ -69,9 +63,6 @@ func (r *Requests) Stop() {
 
 // Stopping reports whether callers should be told to take their next request to another node.
 func (r *Requests) Stopping() bool {
-	if r == nil {
-		return false
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.stopping
@@ -111,9 +102,6 @@ func (r *Requests) Interrupt() {
 // Interrupted returns a context that ends when the stop waits for clients no longer. Whatever waits for a client's
 // bytes must end then. A request that has been received whole goes on.
 func (r *Requests) Interrupted() context.Context {
-	if r == nil {
-		return context.Background()
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.interruptedLocked()
@@ -175,9 +163,6 @@ func (r *Requests) Finish(ctx context.Context, saveSoon func()) (unfinished int)
 
 // Finished is closed when [Requests.Finish] returns. Event streams end then.
 func (r *Requests) Finished() <-chan struct{} {
-	if r == nil {
-		return nil
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.finishedLocked()

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -93,7 +93,7 @@ func (h Host) applyRules(ctx context.Context, room string, r *request.Request, s
 		}
 	}
 	if !r.DryRun {
-		NoteViolations(h.Rules, h.Journal, room, cmp.Or(r.User, r.Subject, r.Client, "server"), found)
+		NoteViolations(h.Rules, h.Env.Journal, room, cmp.Or(r.User, r.Subject, r.Client, "server"), found)
 	}
 	switch {
 	case found == nil || set.Report || err != nil:

@@ -8,11 +8,6 @@ import (
 	"github.com/weftsync/weft/internal/engine/request"
 )
 
-// Salvager is a storage that can make a damaged room fit to be opened. An archive is one.
-type Salvager interface {
-	Salvage(ctx context.Context, room string) error
-}
-
 // errExistsDamaged refuses a creation. Applications create a room "if absent" on every visit, and their
 // template must neither replace the work nor preempt a repair from a backup.
 var errExistsDamaged = fmt.Errorf("%w, but %w (see `weft archive repair`)", request.ErrExists, request.ErrDamaged)
@@ -26,15 +21,11 @@ func (h Host) salvageAndRetry(ctx context.Context, room string, r *request.Reque
 		}
 		return nil, errExistsDamaged
 	}
-	salvager := h.Salvager
-	if salvager == nil {
-		salvager, _ = h.Storage.(Salvager)
-	}
 	replaces := r.Kind == request.AskErase || r.Kind == request.AskRestore && r.Keys == nil && !r.OnlyDeleted
-	if salvager == nil || !replaces || r.DryRun || r.If != nil {
+	if h.Salvage == nil || !replaces || r.DryRun || r.If != nil {
 		return nil, damage
 	}
-	if err := salvager.Salvage(ctx, room); err != nil {
+	if err := h.Salvage(ctx, room); err != nil {
 		return nil, errors.Join(damage, err)
 	}
 	return h.Ask(ctx, room, r)

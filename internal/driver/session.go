@@ -27,6 +27,13 @@ func NewSessionID() string {
 // of a change in a message of type "author" before it.
 func NewHiddenSessionID() string { return engine.HiddenMark + NewSessionID() }
 
+// DeflatingMark ends the id of a session whose socket can send frames from a [wire.Deflater]. The id is all that a room's owner
+// knows of a socket, and an owner of release 0.10 ignores the mark.
+const DeflatingMark = "-z"
+
+// Deflates reports whether a session's id has the [DeflatingMark].
+func Deflates(session string) bool { return strings.HasSuffix(session, DeflatingMark) }
+
 // SessionBegan returns the start time encoded in a session id, or the zero time if there is none.
 func SessionBegan(id string) time.Time {
 	ms, _, ok := strings.Cut(strings.TrimPrefix(id, engine.HiddenMark), "-")
@@ -36,6 +43,10 @@ func SessionBegan(id string) time.Time {
 	}
 	return time.UnixMilli(n)
 }
+
+// Settles is a room.Session whose acks may wait a moment for the write-ahead log. Settle passes them to the socket, which is about
+// to be closed: its client would send those edits again, over later work. It must not be called from the socket's Send or Close.
+type Settles interface{ Settle() }
 
 // LeavesFor is a room.Session that can give a cause when it leaves. Other sessions leave with
 // [engine.CauseClosed].

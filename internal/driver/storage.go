@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/weftsync/weft/internal/osfile"
+	"github.com/weftsync/weft/internal/storage/osfile"
 )
 
 // ErrStorageFull is wrapped by the error of a write that a database or a bucket has refused for lack of space.
@@ -20,20 +20,8 @@ type ArchiveFaults struct {
 	Full       error // why the store takes no more data
 }
 
-// Purger is a room.Storage that may have earlier copies of a room.
-type Purger interface {
-	// Purge removes them. It is called once an erased room has been saved.
-	Purge(ctx context.Context, room string) error
-}
-
 // Unlister is a room.Lister that can tell what its list leaves out.
 type Unlister interface {
 	// Unlisted names stored data that looks like a room but is not listed, such as a link.
 	Unlisted(ctx context.Context) ([]string, error)
-}
-
-// Spacious is a room.Storage that can report whether it has space for the given bytes beyond what
-// clients may still need. If it does not, all but small backend writes fail with room.ErrNoSpace.
-type Spacious interface {
-	HasSpace(bytes int64) bool
 }

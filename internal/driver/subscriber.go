@@ -3,8 +3,8 @@ package driver
 import (
 	"sync/atomic"
 
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/observe/trace"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -37,7 +37,7 @@ type Traffic struct{ Received, Deliveries, Violations, Slow atomic.Int64 }
 
 // Send passes a frame to the socket. The caller counts deliveries, once for all recipients.
 func (s *Subscriber[T]) Send(f wire.Frame) {
-	s.Sending.Tracer.Note(s.Room, s.Session, trace.Out, f.Text())
+	s.Sending.Tracer.NoteSent(s.Room, s.Session, wire.Head(f), f.Len())
 	s.Socket.Send(f)
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 )
 
 // NoteViolations counts violations, and tells the operator about the last one of each rule. r may be nil.

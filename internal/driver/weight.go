@@ -1,9 +1,9 @@
 package driver
 
 import (
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 // Footprint is the memory of some rooms, in bytes.
@@ -46,7 +46,7 @@ type Weight struct{ reported Footprint }
 
 // Set reports the rooms' current footprint. Set it to zero when they leave memory.
 func (w *Weight) Set(b *budget.Budget, f Footprint) {
-	b.Keep(budget.Kinds, f.Pending-w.reported.Pending)
+	b.Keep(budget.Indexes, f.Pending-w.reported.Pending)
 	b.Keep(budget.Documents, f.Documents-w.reported.Documents)
 	b.Keep(budget.Presence, f.Presence-w.reported.Presence)
 	w.reported = f

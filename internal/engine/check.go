@@ -46,9 +46,9 @@ func (w *write) check() {
 	}
 }
 
-// mayCopy is the write's [reword.Budget].
+// mayCopy is the write's [reword.Quota].
 func (w *write) mayCopy(size int) bool {
-	return w.room.limits.old.CopiesFreely() || w.room.out.Budget.Copy(size)
+	return w.room.limits.old.CopiesFreely() || w.room.out.Quota.Copy(size)
 }
 
 // enforceRules asks package policy for a verdict, and applies it. A backend's new write fails as a whole, because the
@@ -60,6 +60,8 @@ func (w *write) enforceRules() {
 		Document: &w.Document,
 		Presence: &w.Presence,
 		Role:     w.role,
+		Subject:  w.author,
+		ByPage:   w.session != nil && !IsBackend(w.session.id),
 		Sanitize: !set.Report && (!w.From(patch.Backend) || w.restores),
 		Old:      s.limits.old,
 	}

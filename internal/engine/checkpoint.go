@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/internal/engine/reword"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 	"github.com/weftsync/weft/internal/wire"
 )
 

@@ -40,6 +40,7 @@ func (w *write) commitForClient() (applied bool) {
 		return true
 	}
 	if len(w.Presence.Patches) > 0 {
+		x.setRoleFields(&w.Presence)
 		s.presence.dropForeign(x.client, &w.Presence)
 		s.presence.open(x.client)
 	}

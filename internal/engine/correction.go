@@ -124,7 +124,7 @@ func (x *session) sendLastCorrections(w *write, released wire.ComponentPatches, 
 // could replace a lost deletion that they have yet to supply. writer may be nil.
 func (s *State) sendFollowUp(f clientview.FollowUp, writer *session) {
 	frame, except := output.Correction(s.doc.Timestamp(), f.Parts).Frame(), ""
-	if !s.out.Budget.Covers(frame.Len()) {
+	if !s.out.Quota.Covers(frame.Len()) {
 		return
 	}
 	if writer != nil && f.ExceptWriter {

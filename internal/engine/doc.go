@@ -18,7 +18,7 @@
 //	clientview    workarounds for the published client's habits   |
 //	reword        patches that mean the same to every client     /
 //	request       what a backend can ask, and the answers
-//	output        effects, diffs, and the budget of a message
+//	output        effects, diffs, and the quota of a message
 //
 // # The path of a write
 //
@@ -34,7 +34,7 @@
 //
 // Only creating, deleting and erasing a room bypass these steps (lifecycle.go).
 //
-// Sessions are in roster.go, session.go, presence.go, selections.go, observer.go and checkpoint.go. Answers to a resync
+// Sessions are in roster.go, session.go, presence.go, selections.go, rolefields.go, observer.go and checkpoint.go. Answers to a resync
 // are in recovery.go. Requests are carried out in call.go, guard.go, restore.go and archived.go. Bans and grants are in
 // moderation.go and ban.go. The events for webhooks come from notifier.go.
 //

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/internal/text/jsonvalue"
 )
 
 // Permission says what a session may do to its room.
@@ -62,8 +62,8 @@ func AuthorOf(g Grant) string {
 func SubjectIn(metadata []byte) (subject string, ok bool) {
 	var has struct{ Subject, Sub json.RawMessage }
 	_ = json.Unmarshal(metadata, &has) // metadata may have any shape
-	if subject, ok = jsonid.Text(has.Subject); ok {
+	if subject, ok = jsonvalue.IDText(has.Subject); ok {
 		return subject, true
 	}
-	return jsonid.Text(has.Sub)
+	return jsonvalue.IDText(has.Sub)
 }

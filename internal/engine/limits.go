@@ -50,6 +50,9 @@ func (l Limits) WithDefaults() Limits {
 
 // UnderRules returns limits under which events are checked against rules, which may be nil.
 func UnderRules(l Limits, r *rules.Logged) Limits {
+	if l.old.LacksComponentRights() {
+		r = r.WithoutComponentRights()
+	}
 	l.rules = r
 	return l
 }
@@ -57,7 +60,7 @@ func UnderRules(l Limits, r *rules.Logged) Limits {
 // InEdition returns limits under which events are applied as in a log entry of a format version; see package old.
 func InEdition(l Limits, version int) Limits {
 	l.old = old.Edition(version)
-	return l
+	return UnderRules(l, l.rules)
 }
 
 // LacksConditions reports whether the limits are those of an edition without conditional edits.

@@ -26,9 +26,9 @@ import (
 // maxMissedMarks bounds the marks that a client is sent when it reconnects.
 const maxMissedMarks = 2000
 
-// needsMarks reports whether any role depends on authors.
+// needsMarks reports whether any rule depends on authors.
 func (l *Limits) needsMarks() bool {
-	return l.hasRoles() && !l.old.LacksMarks() && l.rules.UsesAuthors()
+	return l.rules != nil && !l.old.LacksMarks() && l.rules.UsesAuthors()
 }
 
 // getsMarks reports whether a session is sent the marks for its subject's new entities.
@@ -41,7 +41,7 @@ func (x *session) getsMarks() bool {
 	}
 	l := x.room.limits
 	// A mark is useless to a session whose answer to a resync the room would refuse.
-	return x.MayWrite() && (l.rules.Report || l.rules.Role(x.grant.Role) != rules.Reader)
+	return x.MayWrite() && (!l.hasRoles() || l.rules.Report || l.rules.Role(x.grant.Role) != rules.Reader)
 }
 
 // getsMissedMarks reports whether a session also gets the marks for older entities, which may be many.
@@ -52,7 +52,7 @@ func (x *session) getsMissedMarks() bool {
 	}
 	// A role that does not depend on authors needs marks only to keep other users from claiming its entities. Those for new
 	// entities suffice, because a room loses its new entities first.
-	return l.rules.Role(x.grant.Role).UsesAuthors()
+	return len(l.rules.Authors) > 0 || l.rules.Role(x.grant.Role).UsesAuthors()
 }
 
 // sendMarks sends the marks for some entities. The message has a client id, because programs treat a patch without a
@@ -97,7 +97,7 @@ func (x *session) sendMissedMarks(since float64) {
 	}
 	var deleted []string
 	var live []string
-	for c := range x.room.doc.Components().OnPagesAfter(since) {
+	for c := range x.room.doc.Components().OnSlabsAfter(since) {
 		switch {
 		case c.Author() != author || !c.WrittenAfter(int64(since)): // it needs no mark
 		case c.IsLive():

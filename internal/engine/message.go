@@ -18,7 +18,7 @@ func (x *session) receive(m *wire.Message) {
 		return
 	}
 	x.awaitsFirstMessage = false
-	x.room.out.Budget.Open(m)
+	x.room.out.Quota.Open(m)
 	if m.Kind == wire.Reconnect && m.Module && !x.room.limits.old.LacksModule() {
 		x.becomeModule()
 		x.sendSessionInfo()

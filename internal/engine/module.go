@@ -34,16 +34,23 @@ func (x *session) sendSessionInfo() {
 		role = cmp.Or(role, l.rules.DefaultRole)
 		writes = writes && (l.rules.Report || l.rules.Role(role) != rules.Reader)
 	}
+	var authors []string
+	if l.rules != nil && !l.rules.Report {
+		for _, f := range l.rules.Authors {
+			authors = append(authors, f.Component+"."+f.Name)
+		}
+	}
 	text, _ := json.Marshal(struct { // strings and numbers cannot fail
-		Type         string `json:"type"`
-		CanWrite     bool   `json:"canWrite"`
-		Role         string `json:"role,omitempty"`
-		Subject      string `json:"subject,omitempty"`
-		Erased       int64  `json:"erased,omitempty"`
-		ReceiptsFrom int64  `json:"receiptsFrom,omitempty"`
-		Timed        bool   `json:"timed,omitempty"`
-		Conditions   bool   `json:"conditions,omitempty"`
-	}{"session", writes, role, x.subject, record.Erased, meta.ReceiptsFrom(record.Receipts), x.measure != nil, !l.old.LacksConditions()})
+		Type         string   `json:"type"`
+		CanWrite     bool     `json:"canWrite"`
+		Role         string   `json:"role,omitempty"`
+		Subject      string   `json:"subject,omitempty"`
+		Erased       int64    `json:"erased,omitempty"`
+		ReceiptsFrom int64    `json:"receiptsFrom,omitempty"`
+		Timed        bool     `json:"timed,omitempty"`
+		Conditions   bool     `json:"conditions,omitempty"`
+		Authors      []string `json:"authors,omitempty"`
+	}{"session", writes, role, x.subject, record.Erased, meta.ReceiptsFrom(record.Receipts), x.measure != nil, !l.old.LacksConditions(), authors})
 	x.send(wire.Seal(append(wire.Begin(len(text)), text...)))
 }
 

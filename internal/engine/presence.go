@@ -162,11 +162,11 @@ func (p *presence) withdraw(x *session, keys []string) (gone wire.ComponentPatch
 	return gone
 }
 
-// broadcastGone sends the deletions of a session's presence, if there are any. Unlike other presence, they must not be
+// broadcastPresence sends the room's own changes of a session's presence, if there are any. Unlike other presence, they must not be
 // delayed or dropped, so the frame is not built by wire.Broadcast.
-func (s *State) broadcastGone(x *session, gone wire.ComponentPatches, except string) {
-	if gone != nil {
-		text := patch.Encode(patch.ListOf(gone).Patches)
+func (s *State) broadcastPresence(x *session, changes wire.ComponentPatches, except string) {
+	if changes != nil {
+		text := patch.Encode(patch.ListOf(changes).Patches)
 		b := append(wire.BeginPatch(x.client.quoted, len(text)), `,"ephemeralPatches":`...)
 		s.out.Broadcast(except, wire.Seal(append(append(b, text...), '}')))
 	}

@@ -17,7 +17,8 @@ func TestEngineIsPure(t *testing.T) {
 		"bytes", "cmp", "crypto/sha256", "database/sql/driver", "encoding/base64", "encoding/binary", "encoding/json", "encoding/json/jsontext", "errors", "fmt",
 		"hash/crc32", "io", "iter", "maps", "math", "slices", "strconv", "strings", "sync", "sync/atomic", "time", "unicode/utf16", "unicode/utf8", "unique",
 		"github.com/cespare/xxhash/v2",
-		weft + "internal/jsonequal", weft + "internal/jsonid", weft + "internal/pieces", weft + "internal/usertext", weft + "internal/wire",
+		"hash/maphash", // like the seeds of Go's own maps, its seed only decides where a key is kept
+		weft + "internal/text/jsonvalue", weft + "internal/memory/pieces", weft + "internal/text/usertext", weft + "internal/wire",
 	}
 	ofTime := []string{"Duration", "Time", "UnixMicro", "Microsecond", "Second", "Minute", "Hour"}
 	names := append(must(filepath.Glob("*.go")), must(filepath.Glob("*/*.go"))...)

@@ -96,9 +96,11 @@ func (w *write) sender(pending *resync.Pending, reclaimed document.Authors) resy
 		return from
 	}
 	from.Reclaimed = reclaimed
+	from.IgnoresOnlyOwn = s.limits.old.LacksComponentRights()
 	if w.isRestricted() {
-		from.MayConfirm = policy.NewConfirmer(s.doc, s.limits.rules, w.role, w.author, reclaimed).MayConfirm
+		from.MayConfirm = policy.NewConfirmer(s.doc, s.limits.rules, w.role, w.author, reclaimed, s.limits.old).MayConfirm
 		from.OnlyCreates = w.role.Change != rules.All
+		from.OnlyOwn = w.role.OwnSuffixes()
 	}
 	return from
 }

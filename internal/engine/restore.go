@@ -11,29 +11,43 @@ import (
 
 // fromHistory carries out a restore or a revert that has a [request.Past].
 func (c *call) fromHistory() {
-	record, do, revives := c.doc.Record(), c.restore, c.Past.Revives
-	if c.Kind == request.AskRevert { // a revert undoes a room's deletion only if its plan has seen that deletion
-		do, revives = c.revert, revives && c.doc.Timestamp() <= c.Past.Upto
-	}
-	source := meta.Source{From: c.Past.From, Selection: c.Past.Undoes}
+	source := meta.Source{From: c.Past.From, Scope: c.Past.Undoes}
 	if c.limits.old.HasWideReverts() {
 		source.Authors = nil
 	}
 	c.doc.Journal.SetSource(source)
-	switch gone := !c.room.exists() || record.Deleted > c.now; {
+	record := c.doc.Record()
+	isGone := !c.room.exists() || record.Deleted > c.now
+	switch {
 	case c.Past.From < record.Erased:
 		c.refuse("erased", "")
-	case gone && (record.Deleted == 0 || !revives):
+	case isGone && !c.mayRevive():
 		c.refuse("no room", "")
 	default:
-		c.guard(func() {
-			do()
-			if r := c.answer.Restored; r != nil {
-				if r.Revived = gone; c.Past.Time != 0 {
-					r.From, r.FromTime = c.Past.From, meta.FromClock(c.Past.Time)
-				}
-			}
-		})
+		c.guard(func() { c.applyPast(isGone) })
+	}
+}
+
+// mayRevive reports whether the request brings a deleted room back. A revert does so only if its plan has seen the deletion.
+func (c *call) mayRevive() bool {
+	hasSeenDeletion := c.Kind != request.AskRevert || c.doc.Timestamp() <= c.Past.Upto
+	return c.Past.Revives && c.doc.Record().Deleted != 0 && hasSeenDeletion
+}
+
+// applyPast restores or reverts the room, and adds to the answer what it has gone back to.
+func (c *call) applyPast(wasGone bool) {
+	if c.Kind == request.AskRevert {
+		c.revert()
+	} else {
+		c.restore()
+	}
+	outcome := c.answer.Restored
+	if outcome == nil { // the room has refused the change
+		return
+	}
+	outcome.Revived = wasGone
+	if c.Past.Time != 0 {
+		outcome.From, outcome.FromTime = c.Past.From, meta.FromClock(c.Past.Time)
 	}
 }
 
@@ -46,7 +60,8 @@ func (c *call) restore() {
 	if !c.limits.old.HasNarrowRestores() {
 		keys = document.WithComponents(keys, c.doc.Snapshot())
 	}
-	from, cancel := c.doc.Only(keys), func() {}
+	from := c.doc.Only(keys)
+	cancel := func() {} // takes back what is prepared for the change
 	if c.OnlyDeleted {
 		from, to = new(document.Snapshot), document.MissingFrom(c.doc, to)
 	}

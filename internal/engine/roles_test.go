@@ -315,8 +315,8 @@ func TestAuthorsOutlastAllButAnErasure(t *testing.T) {
 	if replayed, err := start.Replay(changes); err != nil || enginetest.JSON(t, replayed) != enginetest.JSON(t, now) {
 		t.Errorf("a replay gives %s, %v; want %s", enginetest.JSON(t, replayed), err, enginetest.JSON(t, now))
 	}
-	var pages document.PageParser
-	for _, page := range now.Pages(-1) {
+	var pages document.SlabParser
+	for _, page := range now.Slabs(-1) {
 		if err := pages.Parse(page.AppendJSON(nil)); err != nil {
 			t.Fatal(err)
 		}

@@ -102,8 +102,10 @@ func (s *State) leave(x *session) {
 	if c.sessions = slices.DeleteFunc(c.sessions, leaves); len(c.sessions) == 0 {
 		delete(r.clients, c.id)
 		r.observers.sendLeft(&s.out, c)
+	} else {
+		s.selections.flag(c) // its presence may name the role of the session that has left
 	}
-	s.broadcastGone(x, s.presence.remove(x), "")
+	s.broadcastPresence(x, s.presence.remove(x), "")
 	s.broadcastCount(x)
 }
 

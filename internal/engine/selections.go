@@ -87,7 +87,7 @@ func (x *session) dropForbiddenSelections(l *wire.List) {
 	}
 }
 
-// reviewSelections removes the selections to which sessions have lost the right.
+// reviewSelections removes the selections to which sessions have lost the right, and updates the roles in their presence.
 func (s *State) reviewSelections() {
 	text, clients := s.limits.rules.Text(true), s.presence.clients
 	if s.selections.current && bytes.Equal(s.selections.rules, text) {
@@ -109,8 +109,9 @@ func (s *State) reviewSelections() {
 	slices.SortFunc(affected, func(a, b *session) int { return strings.Compare(a.id, b.id) }) // the same order in every replay
 	for _, x := range affected {
 		x.view.KeepSelection(new(wire.List))
-		s.broadcastGone(x, s.presence.withdraw(x, lost[x]), x.id)
+		s.broadcastPresence(x, s.presence.withdraw(x, lost[x]), x.id)
 	}
+	s.reviewRoleFields(clients)
 }
 
 func (x *session) forbiddenSelections() (keys []string) {
@@ -134,5 +135,5 @@ func (x *session) applyReaderDeselections(l *wire.List) {
 		}
 	}
 	slices.Sort(keys)
-	s.broadcastGone(x, s.presence.withdraw(x, slices.Compact(keys)), x.id)
+	s.broadcastPresence(x, s.presence.withdraw(x, slices.Compact(keys)), x.id)
 }

@@ -182,7 +182,7 @@ func (p *player) revert(subject string, late int) {
 	}
 	plan, kept := planner.Plan()
 	p.print("plan", fmt.Sprintf("%s, keeps %v", plan, kept))
-	past := request.Past{From: p.first.Timestamp(), Upto: planner.Timestamp(), Undoes: meta.Selection{Subject: subject, Last: planner.Timestamp()}}
+	past := request.Past{From: p.first.Timestamp(), Upto: planner.Timestamp(), Undoes: meta.Scope{Subject: subject, Last: planner.Timestamp()}}
 	p.apply(Event{Kind: Asked, Request: request.NewRevert(plan, past, "", false, request.Guard{})})
 }
 

@@ -17,7 +17,7 @@ func TestTextThatIsNotUTF8EntersNoRoom(t *testing.T) {
 	if _, err := document.ParseSnapshot([]byte(`{"timestamp":1,"state":` + state + `}`)); !errors.Is(err, document.ErrBadSnapshot) {
 		t.Errorf("snapshot: %v", err)
 	}
-	if err := new(document.PageParser).Parse([]byte(`{"state":` + state + `}`)); !errors.Is(err, document.ErrBadSnapshot) {
+	if err := new(document.SlabParser).Parse([]byte(`{"state":` + state + `}`)); !errors.Is(err, document.ErrBadSnapshot) {
 		t.Errorf("page: %v", err)
 	}
 	if _, err := request.NewWrite(request.Write{Patches: []byte("[" + state + "]")}, wire.Limits{}); !errors.Is(err, patch.ErrMalformed) {

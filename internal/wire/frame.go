@@ -1,9 +1,10 @@
 package wire
 
 import (
+	"cmp"
 	"encoding/binary"
 
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 )
 
 // maxHeaderLen is the longest header of an unmasked WebSocket frame.
@@ -13,25 +14,45 @@ const maxHeaderLen = 10
 // unfragmented WebSocket text frame, followed by the JSON text. Frames are immutable and may be
 // shared. The zero Frame means no message.
 type Frame struct {
-	buf  []byte // maxHeaderLen bytes that end in the header, then the text
+	buf  []byte // maxHeaderLen bytes that end in the header, then the payload
 	soft bool
+	// textLen is 0 unless the payload is deflated; see [Deflater]. Only sockets that can send it so get such a frame.
+	textLen uint32
+}
+
+func (f Frame) plain() Frame {
+	if f.textLen != 0 {
+		return f.inflated()
+	}
+	return f
 }
 
 // Text is the JSON text. The caller must not change it.
-func (f Frame) Text() []byte { return f.buf[maxHeaderLen:] }
+func (f Frame) Text() []byte { return f.plain().buf[maxHeaderLen:] }
 
 // Wire is the whole WebSocket frame. The caller must not change it.
-func (f Frame) Wire() []byte { return f.buf[maxHeaderLen-headerLen(len(f.buf)-maxHeaderLen):] }
+func (f Frame) Wire() []byte { return AsSent(f.plain()) }
+
+// AsSent is [Frame.Wire], but leaves a deflated frame as it is.
+func AsSent(f Frame) []byte { return f.buf[maxHeaderLen-headerLen(len(f.buf)-maxHeaderLen):] }
+
+// Head is [Frame.Text], but has only the first members of a deflated frame.
+func Head(f Frame) []byte {
+	if f.textLen != 0 {
+		return f.buf[maxHeaderLen+storedHeaderLen:][:headLen]
+	}
+	return f.buf[maxHeaderLen:]
+}
 
 // Len is the length of the text in bytes.
-func (f Frame) Len() int { return max(0, len(f.buf)-maxHeaderLen) }
+func (f Frame) Len() int { return cmp.Or(int(f.textLen), max(0, len(f.buf)-maxHeaderLen)) }
 
 // Soft reports whether the message carries only presence, or acknowledges a patch without edits. A
 // cursor move may wait a little longer than an edit.
 func (f Frame) Soft() bool { return f.soft }
 
 // AsSoft returns f marked as presence-only.
-func (f Frame) AsSoft() Frame { return Frame{f.buf, true} }
+func (f Frame) AsSoft() Frame { return Frame{f.buf, true, f.textLen} }
 
 // IsZero reports whether f is the zero Frame.
 func (f Frame) IsZero() bool { return f.buf == nil }

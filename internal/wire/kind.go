@@ -23,14 +23,14 @@ var answerHeads = [][]byte{[]byte(`{"type":"synced"`), []byte(`{"type":"resync"`
 
 // Kind classifies a message built by this package.
 func (f Frame) Kind() FrameKind {
-	switch sender, hasEdits := envelope.Patch(f.Text()); {
+	switch sender, hasEdits := envelope.Patch(Head(f)); {
 	case hasEdits && string(sender) == envelope.Room: // the catch-up diff
 		return FrameAnswer
 	case hasEdits:
 		return FrameChange
 	case IsAck(f):
 		return FrameAck
-	case slices.ContainsFunc(answerHeads, func(head []byte) bool { return bytes.HasPrefix(f.Text(), head) }):
+	case slices.ContainsFunc(answerHeads, func(head []byte) bool { return bytes.HasPrefix(Head(f), head) }):
 		return FrameAnswer
 	}
 	return FrameOther

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 )
 
 func (p *Parser) readDocument(m *Message) error { return p.list(&m.Document) }

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"strconv"
 
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 )
 
 // Ack confirms to the sender that a patch was applied. id is the patch's messageId as raw JSON, or
 // nil if it had none.
 func Ack(id []byte, timestamp int64) Frame {
-	b := Begin(len(id) + 48)
+	b := Begin(len(id) + 64)
 	b = append(b, `{"type":"ack"`...)
 	if id != nil {
 		b = append(b, `,"messageId":`...)
@@ -22,7 +22,7 @@ func Ack(id []byte, timestamp int64) Frame {
 }
 
 // IsAck reports whether a frame is an [Ack].
-func IsAck(f Frame) bool { return !f.IsZero() && bytes.HasPrefix(f.Text(), []byte(`{"type":"ack"`)) }
+func IsAck(f Frame) bool { return !f.IsZero() && bytes.HasPrefix(Head(f), []byte(`{"type":"ack"`)) }
 
 // Synced ends the answer to a reconnect.
 func Synced(timestamp int64) Frame {
@@ -43,7 +43,7 @@ const countHead = `{"type":"clientCount","count":`
 
 // IsClientCount reports whether f is a [ClientCount] message.
 func (f Frame) IsClientCount() bool {
-	return f.Len() > len(countHead) && string(f.Text()[:len(countHead)]) == countHead
+	return f.Len() > len(countHead) && string(Head(f)[:len(countHead)]) == countHead
 }
 
 // Event carries an application event, which may be any JSON, to all clients in a room.
@@ -85,9 +85,12 @@ func Broadcast(clientID, document, presence []byte, timestamp int64) Frame {
 // BeginPatch starts a patch message. The caller appends the members, each preceded by a comma, then
 // the closing brace, and calls [Seal]. size is a hint for the length of the members.
 func BeginPatch(clientID []byte, size int) []byte {
-	b := Begin(size + len(clientID) + 96)
-	b = append(b, `{"type":"patch","clientId":`...)
-	return append(b, clientID...)
+	return AppendPatchHead(Begin(size+len(clientID)+96), clientID)
+}
+
+// AppendPatchHead appends the first members of a patch message.
+func AppendPatchHead(b, clientID []byte) []byte {
+	return append(append(b, `{"type":"patch","clientId":`...), clientID...)
 }
 
 // AppendTimestamp appends the timestamp member of a patch message.

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/store"
@@ -23,7 +23,7 @@ import (
 func TestManyDownloadsReadAFileOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory := budget.New(1 << 40)
-		s := archived(t, 0, files.Config{Budget: memory})
+		s := archived(t, 0, files.Config{}).within(memory)
 		photo := random(3 * piece)
 		is(t, s.put("photo", photo), nil)
 		var reads atomic.Int32

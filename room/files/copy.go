@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/room"
 )
 
@@ -65,7 +65,7 @@ func (s *Service) copyFile(ctx context.Context, from, to filestore.Room, file In
 	if held, err := to.Stat(ctx, file.ID); err == nil && held.SHA256 == file.SHA256 {
 		return nil
 	}
-	if !s.hasSpace(file.Size) {
+	if !s.host.HasSpace(max(file.Size, 0)) {
 		return room.ErrNoSpace
 	}
 	for _, d := range []direction{download, upload} {

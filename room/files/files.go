@@ -20,11 +20,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/room"
 )
 
@@ -62,15 +61,15 @@ type Config struct {
 	// UploadBytesPerSecond is the speed that all uploads share, so that they leave the processors and the disk to the
 	// rooms. Uploads share it fairly. Default 16 MiB.
 	UploadBytesPerSecond int
-	// Budget is the process's memory. Each transfer counts 512 KiB, and none begins while memory is short or
-	// transfers have half of it. Up to an eighth keeps what was lately read from a bucket or a database. Nil means no limit.
-	Budget *budget.Budget
 	// Registerer gets the metrics, weft_file_…; nil means none.
 	Registerer prometheus.Registerer
 }
 
 // Service gives access to the files of a host's rooms, which need not exist yet. It is safe for concurrent use, and has
 // nothing to close.
+//
+// Each transfer counts 512 KiB of the host's memory, and none begins while memory is short or transfers have half of it.
+// Up to an eighth keeps what was lately read from a bucket or a database.
 type Service struct {
 	servesPages
 	config    Config
@@ -106,7 +105,7 @@ func New(c Config) (*Service, error) {
 	case c.MaxUploadsPerMinute < 0:
 		return nil, invalid("MaxUploadsPerMinute", "is negative")
 	}
-	s := &Service{config: c, host: host, copying: flow.NewSemaphore(maxCopiesPerNode), cache: cacheFor(host, c.Budget)}
+	s := &Service{config: c, host: host, copying: flow.NewSemaphore(maxCopiesPerNode), cache: cacheFor(host)}
 	s.servesPages = s.accessOf
 	s.limits = filestore.Limits{File: cmp.Or(c.MaxFileBytes, 64<<20), Room: cmp.Or(c.MaxRoomBytes, 2<<30)}
 	s.speed = rate.NewLimiter(rate.Limit(cmp.Or(c.UploadBytesPerSecond, 16<<20)), filestore.PieceSize)
@@ -118,10 +117,11 @@ func New(c Config) (*Service, error) {
 }
 
 // cacheFor returns the cache of a host's files. A data folder and the memory store need none.
-func cacheFor(host driver.Host, memory *budget.Budget) *filestore.Cache {
-	if own := filestore.Of(host.Storage); own == host.Files && !own.InArchive() {
+func cacheFor(host driver.Host) *filestore.Cache {
+	if host.Files.Local {
 		return nil
 	}
+	memory := host.Env.Memory
 	return &filestore.Cache{
 		Size: int(min(cmp.Or(memory.Limit()/8, 64<<20), 1<<30)),
 		Reserve: func(bytes int) bool {
@@ -170,7 +170,7 @@ func (s *Service) put(ctx context.Context, id string, u filestore.Upload, may pe
 	if err != nil {
 		return Info{}, false, err
 	}
-	if !s.hasSpace(min(u.Size, s.limits.File)) {
+	if !s.host.HasSpace(max(min(u.Size, s.limits.File), 0)) {
 		return Info{}, false, room.ErrNoSpace
 	}
 	if s.tooManyWaiting() {
@@ -217,32 +217,27 @@ func (s *Service) throttle(ctx context.Context, bytes int) error {
 // tooManyWaiting reports whether the waiting uploads hold an eighth of the memory. An upload that waits for its sender
 // does not count.
 func (s *Service) tooManyWaiting() bool {
-	limit := s.config.Budget.Limit()
+	limit := s.host.Env.Memory.Limit()
 	return limit > 0 && s.waiting.Load()*filestore.PieceSize >= limit/8
-}
-
-func (s *Service) hasSpace(bytes int64) bool {
-	storage, knows := s.host.Storage.(driver.Spacious)
-	return !knows || storage.HasSpace(max(bytes, 0))
 }
 
 // begin counts a transfer until end is called. It never waits, so slow transfers delay no other.
 func (s *Service) begin(d direction) (end func(), err error) {
-	if !s.config.Budget.Fits(filestore.PieceSize) {
+	if !s.host.Env.Memory.Fits(filestore.PieceSize) {
 		return nil, room.ErrNoMemory
 	}
-	held, limit := s.transfers.Add(1)*filestore.PieceSize, s.config.Budget.Limit()
+	held, limit := s.transfers.Add(1)*filestore.PieceSize, s.host.Env.Memory.Limit()
 	if limit > 0 && held > max(limit/2, 2*filestore.PieceSize) { // the rest is for the rooms and their sockets
 		s.transfers.Add(-1)
 		return nil, room.ErrNoMemory
 	}
 	active := s.metrics.active.WithLabelValues(d.label)
 	active.Inc()
-	s.config.Budget.Keep(d.memory, filestore.PieceSize)
+	s.host.Env.Memory.Keep(d.memory, filestore.PieceSize)
 	return sync.OnceFunc(func() {
 		s.transfers.Add(-1)
 		active.Dec()
-		s.config.Budget.Keep(d.memory, -filestore.PieceSize)
+		s.host.Env.Memory.Keep(d.memory, -filestore.PieceSize)
 	}), nil
 }
 

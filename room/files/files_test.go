@@ -18,8 +18,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/storage/filestore"
+	"github.com/weftsync/weft/internal/testutil/hosttest"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/protocol"
@@ -56,6 +57,14 @@ func (s *site) start(rooms room.Config, c files.Config) {
 	var err error
 	s.Service, err = files.New(c)
 	is(s.t, err, nil)
+}
+
+// within gives the files a budget of their own.
+func (s *site) within(b *budget.Budget) *site {
+	var err error
+	s.Service, err = files.New(files.Config{Host: hosttest.WithBudget(s.rooms, b), UploadBytesPerSecond: 1 << 30})
+	is(s.t, err, nil)
+	return s
 }
 
 func archived(t *testing.T, retention time.Duration, c files.Config) *site {
@@ -271,7 +280,7 @@ func TestTheSecondSweepTakesOnlyFilesFromBeforeTheErasure(t *testing.T) {
 	is(t, s.rooms.Erase(t.Context(), "r", time.Hour, room.Guard{}), nil)
 	is(t, s.put("new", nil), room.ErrDeleted)
 	// A stalled node finishes its upload, and dies.
-	_, _, err := filestore.Of(s.archive).Room("r", 0).Put(t.Context(), filestore.Upload{ID: "late", Body: strings.NewReader("x"), Size: 1})
+	_, _, err := s.archive.Traits().Files.Room("r", 0).Put(t.Context(), filestore.Upload{ID: "late", Body: strings.NewReader("x"), Size: 1})
 	is(t, err, nil)
 	s.show("new")
 	s.add("new")
@@ -311,7 +320,7 @@ func TestLimits(t *testing.T) {
 func TestSlowTransfersCountAsMemoryAndBlockNobody(t *testing.T) {
 	const slow = 40
 	memory := budget.New(256 << 20)
-	s := archived(t, 0, files.Config{Budget: memory})
+	s := archived(t, 0, files.Config{}).within(memory)
 	s.add("seen")
 	var uploads sync.WaitGroup
 	var lines []io.Closer

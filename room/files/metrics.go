@@ -5,8 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/filehttp"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/transport/web"
 )
 
 // direction says how a transfer is counted.
@@ -49,7 +49,7 @@ func (m *metrics) register(with prometheus.Registerer) error {
 
 func (m *metrics) count(d direction, size int64, err error) {
 	if err != nil {
-		m.transfers.WithLabelValues(d.label, filehttp.RefusalFor(err).Reason).Inc()
+		m.transfers.WithLabelValues(d.label, web.RefusalFor(err).Reason).Inc()
 		return
 	}
 	m.transfers.WithLabelValues(d.label, "ok").Inc()

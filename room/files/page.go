@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/internal/rolename"
+	"github.com/weftsync/weft/internal/storage/filestore"
+	"github.com/weftsync/weft/internal/text/naming"
 	"github.com/weftsync/weft/room"
 )
 
@@ -75,7 +75,7 @@ func (a access) mayWrite(s driver.Standing) error {
 	set := rules.Current(a.service.host.Rules)
 	hasRoles := set != nil && !set.Report && len(set.Roles) > 0
 	if hasRoles && g.Role == "" && len(g.Roles) > 0 {
-		g.Role = rolename.Choose(g.Roles, set.RoleOrder)
+		g.Role = naming.ChooseRole(g.Roles, set.RoleOrder)
 	}
 	for _, m := range s.Subjects {
 		if !m.Ban && m.Subject == a.subject {

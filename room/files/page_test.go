@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/rulesfile"
@@ -101,7 +101,7 @@ func TestUploadsShareARateLimit(t *testing.T) {
 
 func TestTheWaitingUploadsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := serve(t, room.Config{Storage: new(store.Memory)}, files.Config{Budget: budget.New(8 * piece)})
+		s := serve(t, room.Config{Storage: new(store.Memory)}, files.Config{}).within(budget.New(8 * piece))
 		first := make(chan error)
 		go func() { first <- s.put("first", make([]byte, piece)) }()
 		synctest.Wait()

@@ -13,7 +13,7 @@ import (
 const (
 	// burstGap is the idle time that ends a burst.
 	burstGap = 30 * time.Second
-	// massDeletion is how many components an author must delete in a row for that to be an item of its own.
+	// massDeletion is how many components an author must delete without a pause for that to be an item of its own.
 	massDeletion = 10
 )
 
@@ -64,34 +64,61 @@ func (q *Query) steps(s Stretch) ([]step, error) {
 }
 
 // markEvents marks the changes that become items of their own, so that people can restore to just before them: a mass
-// deletion, and any change that is not an edit. A mass deletion is one change, or a run of one author's in which
-// nothing is created.
+// deletion, and any change that is not an edit. A mass deletion is one change, or a [deletionRun].
 func markEvents(steps []step) {
-	type run struct {
-		first, last *step // of those that delete
-		deleted     int
-	}
-	runs := map[author]*run{}
+	runs := map[author][]*deletionRun{}
+	createdBy := map[string]int64{} // for each key, the number of the last change that has created it
 	for i := range steps {
 		s := &steps[i]
-		n, r := count(s.touched), runs[s.author()]
-		switch {
+		switch n := count(s.touched); {
 		case s.Kind != document.ChangeEdit && s.Kind != document.ChangeResent, n.Deleted >= massDeletion:
 			s.opens, s.closes = true, true
 			clear(runs)
-		case n.Created > 0:
-			delete(runs, s.author())
 		case n.Deleted > 0:
-			if r == nil || s.when().Sub(r.last.when()) >= burstGap {
-				r = &run{first: s, last: s}
-				runs[s.author()] = r
+			own := slices.DeleteFunc(runs[s.author()], func(r *deletionRun) bool { return s.when().Sub(r.last.when()) >= burstGap })
+			// What is younger than the runs begins another one. Only the oldest and the newest run are followed.
+			if len(own) == 0 || own[len(own)-1].losses(s, createdBy) < n.Deleted {
+				own = append(own[:min(1, len(own))], &deletionRun{first: s, last: s})
 			}
-			if r.deleted += n.Deleted; r.deleted >= massDeletion {
-				r.first.opens, r.last.closes, s.closes = true, false, true
+			for _, r := range own {
+				r.add(s, r.losses(s, createdBy))
 			}
-			r.last = s
+			runs[s.author()] = own
+		}
+		for key, how := range s.touched {
+			if how&meta.TouchCreated != 0 {
+				createdBy[key] = s.number
+			}
 		}
 	}
+}
+
+// deletionRun is a series of changes in which one author deletes components that existed before the first of them.
+// The author may create other components in between.
+type deletionRun struct {
+	first, last *step
+	deleted     int
+}
+
+// losses counts the components that a change deletes, and that are older than the run.
+func (r *deletionRun) losses(s *step, createdBy map[string]int64) (n int) {
+	for key, how := range s.touched {
+		if how&meta.TouchDeleted != 0 && createdBy[key] < r.first.number {
+			n++
+		}
+	}
+	return n
+}
+
+// add extends the run by a change with that many losses, and marks the run's ends once it is a mass deletion.
+func (r *deletionRun) add(s *step, losses int) {
+	if losses == 0 {
+		return
+	}
+	if r.deleted += losses; r.deleted >= massDeletion {
+		r.first.opens, r.last.closes, s.closes = true, false, true
+	}
+	r.last = s
 }
 
 // bursts returns the items of a stretch that q selects but for its key, newest first. No item spans two
@@ -135,6 +162,11 @@ func (b *burst) counted() Item {
 	item, n := b.Item, count(b.touched)
 	item.Created, item.Changed, item.Deleted = item.Created+n.Created, n.Changed, item.Deleted+n.Deleted
 	item.Entities = count(b.entities)
+	for _, how := range b.entities {
+		if how&meta.TouchCreated != 0 && how&meta.TouchDeleted != 0 {
+			item.TransientEntities++
+		}
+	}
 	return item
 }
 

@@ -91,6 +91,18 @@ func TestSomeItemEndsBeforeALoss(t *testing.T) {
 				s.write("ann", `{"e%d/N":{"_exists":false}}`, i)
 			}
 		}, []string{"ann edit 14-14 +1 ~0 -0", "ann edit 2-13 +0 ~0 -12"}},
+		"while drawing": {func(s *site) {
+			for i := range 12 {
+				s.write("ann", `{"e%d/N":{"_exists":false}}`, i)
+				s.write("ann", `{"dot%d/N":{"_exists":true}}`, i)
+			}
+		}, []string{"ann edit 25-26 +2 ~0 -0", "ann edit 2-24 +11 ~0 -12"}},
+		"while drawing and erasing": {func(s *site) {
+			for i := range 12 {
+				s.write("ann", `{"e%[1]d/N":{"_exists":false},"dot%[1]d/N":{"_exists":true}}`, i)
+				s.write("ann", `{"dot%d/N":{"_exists":false}}`, i)
+			}
+		}, []string{"ann edit 25-26 +1 ~0 -1", "ann edit 2-24 +12 ~0 -23"}},
 	} {
 		s := newSite(t)
 		s.write("ann", each(12, `{"_exists":true}`))
@@ -103,5 +115,30 @@ func TestSomeItemEndsBeforeALoss(t *testing.T) {
 		if got := s.items(history.Query{Subject: "ann"}); got[len(got)-1] != drawing {
 			t.Errorf("%s, of one author: %q", name, got)
 		}
+	}
+}
+
+func TestASmallDeletionDoesNotHideALaterLoss(t *testing.T) {
+	s := newSite(t)
+	s.write("ann", `{"typo/N":{"_exists":true}}`)
+	s.write("ann", `{"typo/N":{"_exists":false}}`)
+	s.write("ann", each(10, `{"_exists":true}`))
+	for i := range 10 {
+		s.write("ann", `{"e%[1]d/N":{"_exists":false},"dot%[1]d/N":{"_exists":true}}`, i)
+	}
+	if got := s.items(history.Query{}); !slices.Equal(got, []string{"ann edit 4-13 +10 ~0 -10", "ann edit 1-3 +11 ~0 -1"}) {
+		t.Errorf("the items are %q", got)
+	}
+}
+
+func TestErasingOnesOwnLinesIsNoLoss(t *testing.T) {
+	s := newSite(t)
+	for i := range 12 {
+		s.write("ann", `{"e%d/N":{"_exists":true}}`, i)
+		s.write("ann", `{"e%d/N":{"_exists":false}}`, i)
+	}
+	items := must(s.List(s.ctx, "r", history.Query{})).Items
+	if len(items) != 1 || items[0].Entities.Deleted != 12 || items[0].TransientEntities != 12 {
+		t.Errorf("the items are %+v", items)
 	}
 }

@@ -12,12 +12,12 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/memory/cost"
 )
 
 // Snapshot is room.Snapshot.
@@ -34,23 +34,17 @@ var ErrNoHistory = errors.New("rooms have no history without an archive")
 // Its methods may return room.ErrNoRoom for a room that never existed, a [GoneError], [ErrNoVersion],
 // an [UnreadError], and the host's errors.
 type History struct {
-	config  Config
-	working *flow.Semaphore
+	record           Record
+	rooms            driver.Host
+	archive          func(ctx context.Context, room string) error
+	maxDocumentBytes int
+	working          *flow.Semaphore
 }
 
-// Config connects a [History] to its host. Only Weft's own hosts can fill it in.
-type Config struct {
-	Record Record
-	Rooms  driver.Host
-	// Archive returns once the record has every acknowledged edit of a room.
-	Archive          func(ctx context.Context, room string) error
-	Budget           *budget.Budget
-	MaxDocumentBytes int
-}
-
-// New returns the history that a host offers.
-func New(c Config) *History {
-	return &History{config: c, working: flow.NewSemaphore(max(2, flow.HalfOfProcessors()))}
+// New returns the history that a host offers. Only Weft's own hosts can call it. archive returns once the record has every
+// acknowledged edit of a room.
+func New(record Record, rooms driver.Host, archive func(ctx context.Context, room string) error, maxDocumentBytes int) *History {
+	return &History{record, rooms, archive, maxDocumentBytes, flow.NewSemaphore(max(2, flow.HalfOfProcessors()))}
 }
 
 // WithSubject returns a context whose writes to a host, restores and reverts are recorded as the subject's.
@@ -69,7 +63,7 @@ func OnBehalfOf(ctx context.Context, subject string) context.Context {
 // StoredBytes returns the space that the given rooms take in the archive, apart from their files. It does not wait for
 // changes that are not archived yet.
 func (h *History) StoredBytes(ctx context.Context, rooms []string) (int64, error) {
-	bytes, err := h.config.Record.StoredBytes(ctx, rooms)
+	bytes, err := h.record.StoredBytes(ctx, rooms)
 	return bytes, wrapUnread(err)
 }
 
@@ -77,16 +71,16 @@ func (h *History) StoredBytes(ctx context.Context, rooms []string) (int64, error
 // unless the record already has a later change.
 func (h *History) outline(ctx context.Context, room string, upto Moment) (Outline, error) {
 	if !upto.IsZero() {
-		if o, err := h.config.Record.Outline(ctx, room); err == nil && (upto.Version != "" || upto.Before(o.Latest)) {
+		if o, err := h.record.Outline(ctx, room); err == nil && (upto.Version != "" || upto.Before(o.Latest)) {
 			return o, nil
 		}
 	}
-	if err := h.config.Archive(ctx, room); err != nil {
+	if err := h.archive(ctx, room); err != nil {
 		return Outline{}, err
 	}
-	o, err := h.config.Record.Outline(ctx, room)
+	o, err := h.record.Outline(ctx, room)
 	if errors.Is(err, request.ErrNoRoom) { // a room that was only viewed exists, but was never stored
-		_, err = h.config.Rooms.Document(ctx, room, []string{""})
+		_, err = h.rooms.Document(ctx, room, []string{""})
 		return Outline{Whole: true, unstored: true}, err
 	}
 	return o, wrapUnread(err)
@@ -96,28 +90,27 @@ func (h *History) outline(ctx context.Context, room string, upto Moment) (Outlin
 type task struct {
 	*History
 	room  string
-	claim *budget.Claim
+	grant *budget.Grant
 	held  int // bytes of earlier results that the call keeps; see [cost.Reserve]
 }
 
 // begin must be followed by [task.end] unless there is an error.
 func (h *History) begin(ctx context.Context, room string) (*task, error) {
 	cost.Release(ctx)
-	return &task{History: h, room: room, claim: h.config.Budget.Claim(budget.Loading).For(room)}, h.working.Acquire(ctx)
+	return &task{History: h, room: room}, h.working.Acquire(ctx)
 }
 
 func (t *task) end() {
-	t.claim.Free()
+	t.grant.Release()
 	t.working.Release()
 }
 
 func (t *task) reserve(ctx context.Context, copies int) func(bytes int) error {
-	return func(bytes int) error {
+	return func(bytes int) (err error) {
 		cost.Release(ctx)
-		if t.claim.Free(); !t.claim.Grow(ctx.Done(), copies*budget.LoadedSize(bytes, t.config.MaxDocumentBytes)) {
-			return ctx.Err()
-		}
-		return nil
+		t.grant.Release()
+		t.grant, err = t.rooms.Env.Memory.Acquire(ctx, budget.Ask{For: budget.Loading, Bytes: copies * budget.LoadedSize(bytes, t.maxDocumentBytes), Key: t.room})
+		return err
 	}
 }
 

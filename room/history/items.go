@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -28,6 +28,8 @@ type Item struct {
 	// Entities counts shapes in the same way. One is created with its first component, and deleted with
 	// its last. A singleton is no entity, and those of an erased room are not known.
 	Entities Counts
+	// TransientEntities is the number of entities that Entities counts both as created and as deleted.
+	TransientEntities int
 }
 
 // Counts has the int fields Created, Changed and Deleted.
@@ -87,7 +89,7 @@ func (h *History) List(ctx context.Context, room string, q Query) (Page, error) 
 	defer t.end()
 	limit, read := cmp.Or(max(0, q.Limit), 100), 0
 	entities := entityCounter{task: t, outline: o}
-	for s, err := range h.config.Record.Stretches(cost.Reading(ctx, 0), room, Scan{Span: q.Span, Before: at.before}) {
+	for s, err := range h.record.Stretches(cost.Reading(ctx, 0), room, Scan{Span: q.Span, Before: at.before}) {
 		if err != nil {
 			return page, wrapUnread(err)
 		}

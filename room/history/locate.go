@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/memory/cost"
 )
 
 // ErrNoTimestamp means that nothing was done, because the room never had a timestamp. A read takes such
@@ -46,10 +46,10 @@ func (t *task) document(ctx context.Context, o Outline, at Moment, copies int) (
 		return nil, ErrNoVersion
 	}
 	ctx = cost.Reading(ctx, t.held)
-	s, err := t.config.Record.DocumentAt(ctx, t.room, at, t.reserve(ctx, copies))
+	s, err := t.record.DocumentAt(ctx, t.room, at, t.reserve(ctx, copies))
 	if _, gone := errors.AsType[*GoneError](err); err == nil || gone {
 		if v := o.nearer(at, s); v != "" {
-			s, err = t.config.Record.DocumentAt(ctx, t.room, Moment{Version: v}, t.reserve(ctx, copies))
+			s, err = t.record.DocumentAt(ctx, t.room, Moment{Version: v}, t.reserve(ctx, copies))
 		}
 	}
 	return s, wrapUnread(err)

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/engine/undo"
+	"github.com/weftsync/weft/internal/memory/cost"
 )
 
 // plan is the request that a revert sends to its room; see [undo.Planner.Plan].
@@ -29,7 +29,7 @@ type plan struct {
 type planner struct {
 	*task
 	Span
-	authors  meta.Selection
+	authors  meta.Scope
 	absent   []Author // those of several authors who have made no change so far
 	outline  Outline
 	undo     *undo.Planner
@@ -91,8 +91,8 @@ func (h *History) plan(ctx context.Context, room string, span Span, authors []Au
 
 // replay returns a planner that has processed the history up to a moment.
 func (t *task) replay(ctx context.Context, o Outline, span Span, authors []Author, upto Moment) (p *planner, err error) {
-	p = &planner{task: t, Span: span, authors: selectionOf(authors...), outline: o, behind: true, past: request.Past{From: o.Latest.Timestamp}}
-	p.undo, p.unknown = undo.NewPlanner(rules.Current(t.config.Rooms.Rules)), map[string]meta.Touch{}
+	p = &planner{task: t, Span: span, authors: scopeOf(authors...), outline: o, behind: true, past: request.Past{From: o.Latest.Timestamp}}
+	p.undo, p.unknown = undo.NewPlanner(rules.Current(t.rooms.Rules)), map[string]meta.Touch{}
 	if len(authors) > 1 {
 		p.absent = slices.Clone(authors)
 	}
@@ -116,7 +116,7 @@ func (t *task) replay(ctx context.Context, o Outline, span Span, authors []Autho
 // repeats returns [undo.Planner.LastRevert] if that revert was about the same changes.
 func (p *planner) repeats() *Change {
 	if c := p.undo.LastRevert(); c != nil {
-		if s := document.SourceOf(c); s != nil && s.From == p.past.From && reflect.DeepEqual(s.Selection, p.past.Undoes) {
+		if s := document.SourceOf(c); s != nil && s.From == p.past.From && reflect.DeepEqual(s.Scope, p.past.Undoes) {
 			return c
 		}
 	}
@@ -126,7 +126,7 @@ func (p *planner) repeats() *Change {
 // scan processes the changes from the start of the span.
 func (p *planner) scan(ctx context.Context, upto Moment) error {
 	first := true
-	for s, err := range p.config.Record.Stretches(cost.Reading(ctx, 0), p.room, Scan{Span: Span{From: p.From}, Forward: true}) {
+	for s, err := range p.record.Stretches(cost.Reading(ctx, 0), p.room, Scan{Span: Span{From: p.From}, Forward: true}) {
 		if err != nil {
 			return wrapUnread(err)
 		}
@@ -232,7 +232,7 @@ func (p *planner) note(c *Change, authors bool) {
 		p.begun, p.past.From, p.past.Undoes = true, c.Timestamp, p.authors
 	}
 	if authors {
-		p.absent = slices.DeleteFunc(p.absent, func(a Author) bool { return selectionOf(a).Names(authorOf(c)) })
+		p.absent = slices.DeleteFunc(p.absent, func(a Author) bool { return scopeOf(a).Names(authorOf(c)) })
 		p.past.Undoes.Last, p.past.Undoes.Redoes = c.Timestamp, undoes || p.past.Undoes.Redoes
 	}
 }
@@ -293,11 +293,11 @@ func (p *planner) resumeFrom(ctx context.Context, s *Snapshot, authors bool) err
 // grow keeps the task's memory claim larger than what the planner holds.
 func (p *planner) grow(ctx context.Context) error {
 	document, earlier := p.undo.Size()
-	if earlier > p.config.MaxDocumentBytes {
+	if earlier > p.maxDocumentBytes {
 		p.undo.Shrink()
 		_, earlier = p.undo.Size()
 	}
-	if earlier/2 > p.config.MaxDocumentBytes { // enough for a full room that was emptied, and then filled with deletions
+	if earlier/2 > p.maxDocumentBytes { // enough for a full room that was emptied, and then filled with deletions
 		return request.ErrTooLarge
 	}
 	if size := document + earlier; size > p.reserved {

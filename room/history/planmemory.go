@@ -3,8 +3,8 @@ package history
 import (
 	"context"
 
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/memory/cost"
 )
 
 // afford reserves the memory for the planner's next step, if the revert is an API request. A history has many small

@@ -42,7 +42,7 @@ func (h *History) Restore(ctx context.Context, room string, r Restore) (Restored
 		return done, err
 	}
 	if r.Key != "" && !r.DryRun { // the moment may have gone since the first attempt
-		if first, _ := h.config.Rooms.Recall(ctx, room, r.Key, r.Body); first != nil {
+		if first, _ := h.rooms.Recall(ctx, room, r.Key, r.Body); first != nil {
 			return *first, nil
 		}
 	}
@@ -78,7 +78,7 @@ func (h *History) restoreRequest(ctx context.Context, room string, r Restore) (*
 
 // replace sends a restore or a revert to its room.
 func (h *History) replace(ctx context.Context, room string, q *request.Request) (done Restored, skipped []string, err error) {
-	done, skipped, err = h.config.Rooms.Replace(ctx, room, q)
+	done, skipped, err = h.rooms.Replace(ctx, room, q)
 	if errors.Is(err, request.ErrErased) {
 		var o Outline
 		if o, err = h.outline(ctx, room, Moment{}); err == nil {

@@ -84,7 +84,7 @@ func (h *History) RevertAuthors(ctx context.Context, room string, r Revert, auth
 		r.Body = describe(r.If, append(parts, r.Client)...)
 	}
 	if r.Key != "" && !r.DryRun {
-		first, err := h.config.Rooms.Recall(ctx, room, r.Key, r.Body)
+		first, err := h.rooms.Recall(ctx, room, r.Key, r.Body)
 		if err != nil {
 			return Reverted{}, err
 		}
@@ -108,15 +108,15 @@ func (h *History) RevertAuthors(ctx context.Context, room string, r Revert, auth
 	return Reverted{done, unquoted(append(p.skipped, skipped...)), p.absent}, nil
 }
 
-func selectionOf(authors ...Author) meta.Selection {
+func scopeOf(authors ...Author) meta.Scope {
 	if len(authors) == 1 {
-		return meta.Selection{Subject: authors[0].Subject, Client: authors[0].Client}
+		return meta.Scope{Subject: authors[0].Subject, Client: authors[0].Client}
 	}
-	var each []meta.Selection
+	var each []meta.Scope
 	for _, a := range authors {
-		each = append(each, selectionOf(a))
+		each = append(each, scopeOf(a))
 	}
-	return meta.Selection{Authors: &each}
+	return meta.Scope{Authors: &each}
 }
 
 // repeat answers a retry. A room remembers only the counts, so the skipped keys are worked out again, if

@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/near"
+	"github.com/weftsync/weft/internal/memory/cost"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -41,7 +41,7 @@ func (h *History) Unmatched(ctx context.Context, room string, q Query) ([]Unmatc
 		return nil, err
 	}
 	defer t.end()
-	subject, client, key := near.Search{Typed: q.Subject}, near.Search{Typed: q.Client}, near.Search{Typed: q.Key}
+	subject, client, key := shorttext.Search{Typed: q.Subject}, shorttext.Search{Typed: q.Client}, shorttext.Search{Typed: q.Key}
 	subjectAsClient, clientAsSubject := subject, client
 	paired := q.Subject == "" || q.Client == ""
 	whole, err := t.eachChange(ctx, o, q.Span, func(c *Change) {
@@ -62,7 +62,7 @@ func (h *History) Unmatched(ctx context.Context, room string, q Query) ([]Unmatc
 	var all []Unmatched
 	for _, one := range []struct {
 		kind, otherKind string
-		own, other      near.Search
+		own, other      shorttext.Search
 	}{{"subject", "clientId", subject, subjectAsClient}, {"clientId", "subject", client, clientAsSubject}, {kind: "key", own: key}} {
 		switch name := one.own.Typed; {
 		case name == "" || one.own.Found:
@@ -84,7 +84,7 @@ func (t *task) eachChange(ctx context.Context, o Outline, span Span, visit func(
 		return true, nil
 	}
 	read := 0
-	for s, err := range t.config.Record.Stretches(cost.Reading(ctx, 0), t.room, Scan{Span: span}) {
+	for s, err := range t.record.Stretches(cost.Reading(ctx, 0), t.room, Scan{Span: span}) {
 		if err != nil || read >= searchBytes {
 			return false, wrapUnread(err)
 		}
@@ -102,7 +102,7 @@ func (t *task) eachChange(ctx context.Context, o Outline, span Span, visit func(
 }
 
 // searchKeys adds the readable keys of a change to a search.
-func (t *task) searchKeys(ctx context.Context, o Outline, c *Change, search *near.Search) {
+func (t *task) searchKeys(ctx context.Context, o Outline, c *Change, search *shorttext.Search) {
 	touched, _ := c.Touched() // a list reports the damage
 	for key := range touched {
 		searchKey(key, search)
@@ -117,7 +117,7 @@ func (t *task) searchKeys(ctx context.Context, o Outline, c *Change, search *nea
 }
 
 // searchKey adds a key, which is a JSON string, to a search. It adds only the entity id if that is what was typed.
-func searchKey(quoted string, search *near.Search) {
+func searchKey(quoted string, search *shorttext.Search) {
 	key := quoted[1 : len(quoted)-1]
 	if strings.Contains(key, `\`) {
 		_ = json.Unmarshal([]byte(quoted), &key) // the engine has made it
@@ -146,7 +146,7 @@ func UnmatchedKeys(keys []string, s *Snapshot) (all []Unmatched) {
 			continue
 		}
 		known[quoted] = true // it may be repeated
-		search := near.Search{Typed: key}
+		search := shorttext.Search{Typed: key}
 		if len(all) < maxCompared {
 			for key := range document.Keys(s) {
 				searchKey(key, &search)

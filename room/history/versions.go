@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/weftsync/weft/internal/cost"
+	"github.com/weftsync/weft/internal/memory/cost"
 )
 
 // Version is a named state of a room. It is kept until it is deleted, or the room is erased.
@@ -16,6 +16,7 @@ type Version struct {
 	ID, Name  string
 	Timestamp int64
 	Time      time.Time // of the change that led to it
+	SavedAt   time.Time // zero if Weft has made the version by itself, or a release before 0.11 has written it
 }
 
 // Errors about versions.
@@ -51,7 +52,7 @@ func (h *History) SaveVersion(ctx context.Context, room, name string, at Moment)
 			at = Moment{Version: o.Versions[i].ID} // nothing else may be left of that state
 		}
 	}
-	v, err := h.config.Record.Pin(cost.Reading(ctx, 0), room, name, at, t.reserve(ctx, 1))
+	v, err := h.record.Pin(cost.Reading(ctx, 0), room, name, at, t.reserve(ctx, 1))
 	return v, wrapUnread(err)
 }
 
@@ -63,5 +64,5 @@ func (h *History) Versions(ctx context.Context, room string) ([]Version, error) 
 
 // DeleteVersion deletes the version with an id.
 func (h *History) DeleteVersion(ctx context.Context, room, id string) error {
-	return wrapUnread(h.config.Record.Unpin(ctx, room, id))
+	return wrapUnread(h.record.Unpin(ctx, room, id))
 }

@@ -12,7 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/testutil/hosttest"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -138,7 +139,7 @@ func (l *oneConn) Addr() net.Addr { return &net.TCPAddr{} }
 // that retains memory are refused. Small edits still work.
 func TestNothingIsRetainedWithoutMemory(t *testing.T) {
 	process := budget.New(256 << 20)
-	x := start(t, func(c *Config) { c.Budget = process })
+	x := start(t, func(c *Config) { c.Host = hosttest.WithBudget(c.Host, process) })
 	document := `{"timestamp":1,"state":{"a":{"_exists":true,"f":"` + strings.Repeat("x", 1<<20) + `"}}}`
 	x.do("PUT", "/v1/rooms/r", document).is(http.StatusCreated, `{"id":"r","timestamp":1,"keys":1,"bytes":"*","sessions":0,"lastChange":"*","owner":"n1"}`)
 	process.Keep(budget.Documents, 255<<20)

@@ -13,9 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/assembly/revoke"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/webhook"
@@ -249,8 +249,8 @@ func TestWebhooksAreScopedToKey(t *testing.T) {
 // Server-wide events name only the key's rooms.
 func TestEventsAreScopedToKey(t *testing.T) {
 	t.Parallel()
-	notes := journal.New("n1")
-	rooms := room.NewManager(room.Config{Journal: notes})
+	rooms := room.NewManager(room.Config{})
+	notes := rooms.Driver().Env.Journal
 	defer func() { _ = rooms.CloseAll(context.Background(), protocol.CloseRestart) }()
 	notes.Note(journal.Entry{Kind: journal.Refused, Cause: "one", Subject: "a1"})
 	notes.Note(journal.Entry{Kind: journal.Refused, Cause: "two", Subject: "b1"})

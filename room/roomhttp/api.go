@@ -23,10 +23,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/setting"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/webhook"
@@ -55,18 +52,12 @@ type Config struct {
 	Health func(context.Context) []Finding
 	// Limits are the limits of the host's rooms.
 	Limits room.Limits
-	// Budget is the process's memory budget. While it is full, no room is created or copied.
-	// Request and response bodies get half of its limit or, if it is nil, four times the maximum
-	// document size.
-	Budget *budget.Budget
 	// DeletedRoomTTL is how long a deleted room refuses clients, unless it is recreated. Default 24
 	// hours.
 	DeletedRoomTTL time.Duration
 	// Logger logs every request that may have changed something, and server-side failures. If nil,
 	// nothing is logged.
 	Logger *slog.Logger
-	// Spelling is set by weft.Open, so that messages name its fields. Otherwise they name flags.
-	Spelling setting.Spelling
 	// Registerer gets the metrics, weft_api_… and weft_rule_violations_total; nil means none.
 	Registerer prometheus.Registerer
 }
@@ -118,7 +109,7 @@ func (allowAll) May(string, string) bool                    { return true }
 type api struct {
 	config   Config
 	driven   driver.Host
-	cpu      *flow.CPU      // the host's, if it shares that
+	env      *driver.Env
 	files    *files.Service // nil if the host cannot keep files
 	mux      *http.ServeMux
 	spec     *huma.OpenAPI
@@ -145,16 +136,16 @@ func New(c Config) (http.Handler, error) {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	a := &api{config: c, mux: http.NewServeMux(), spec: newSpec(), bodies: newBodies(c.Limits, c.Budget), began: time.Now().UTC()}
+	a := &api{config: c, mux: http.NewServeMux(), spec: newSpec(), began: time.Now().UTC()}
 	a.driven = c.Host.Driver()
+	a.env, a.bodies = a.driven.Env, newBodies(c.Limits, a.driven.Env.Memory)
 	a.receipts = new(memoryReceipts)
 	if a.driven.Cluster != nil {
 		a.receipts = a.driven.Cluster
 	}
-	a.cpu = cmp.Or(a.driven.CPU, flow.NewCPU(flow.HalfOfProcessors()))
 	a.files = c.Files
 	if a.files == nil { // a backup must still learn of the files that were stored earlier
-		a.files, _ = files.New(files.Config{Host: c.Host, Budget: c.Budget})
+		a.files, _ = files.New(files.Config{Host: c.Host})
 	}
 	var err error
 	if a.metrics, err = newMetrics(c.Registerer, a.driven.Rules); err != nil {
@@ -192,7 +183,7 @@ func New(c Config) (http.Handler, error) {
 // route passes the path to the mux still escaped. Otherwise [http.ServeMux] would treat an id that
 // is a single slash as the end of the path.
 func (a *api) route(w http.ResponseWriter, r *http.Request) {
-	if a.driven.Requests.Stopping() {
+	if a.env.Requests.Stopping() {
 		w.Header().Set("Connection", "close") // the caller's next connection reaches another node
 	}
 	escaped := r.URL.EscapedPath()

@@ -6,10 +6,10 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/rollback"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/storage/writebehind"
+	"github.com/weftsync/weft/internal/text/setting"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 func (a *api) archiveOperations() []operation {
@@ -50,7 +50,7 @@ func (a *api) getArchive(x *exchange) error {
 	if !s.WentBack.IsZero() {
 		shown.WentBack = new(s.WentBack.UTC())
 	}
-	if warning := rollback.Warning(s.WentBack); warning != "" {
+	if warning := writebehind.RollbackWarning(s.WentBack); warning != "" {
 		shown.Warning = new("the archive " + warning)
 	}
 	if s.Err != nil {

@@ -18,7 +18,7 @@ type archived struct {
 	err error
 }
 
-func (h archived) Driver() driver.Host { return driver.Host{Cluster: h} }
+func (h archived) Driver() driver.Host { return driver.Host{Env: driver.NewEnv("", nil), Cluster: h} }
 
 func (h archived) ArchiveStatus() (room.ArchiveStatus, bool) {
 	return room.ArchiveStatus{Lag: 1500 * time.Millisecond, Pending: 2, Writes: 3, Err: h.err}, true

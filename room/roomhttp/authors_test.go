@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/internal/apiv1"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 func TestEveryWriteRouteRecordsItsKeyAndUser(t *testing.T) {

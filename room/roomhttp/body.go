@@ -12,9 +12,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/cost"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/memory/cost"
+	"github.com/weftsync/weft/internal/memory/pieces"
 	"github.com/weftsync/weft/room"
 )
 
@@ -22,7 +22,7 @@ import (
 // can starve the others.
 type bodies struct {
 	maxBytes int64          // maximum size of any body: a whole document
-	budget   *budget.Budget // the API's own budget
+	budget   *budget.Budget // the node's, or a stand-in if that has no limit
 	process  *budget.Budget
 }
 
@@ -32,33 +32,49 @@ const (
 	// shortBody is the largest body accepted when the process is out of memory, so that deletions
 	// still work.
 	shortBody = 1 << 10
-	// processShare is the API's share of the process's memory, as a divisor. At most half of that
-	// share is in use.
-	processShare = 2
 	// bodyShare limits one body to 1/bodyShare of the process's memory. A longer one could not be parsed and applied.
 	bodyShare = 4
 )
 
 func newBodies(l room.Limits, process *budget.Budget) *bodies {
 	all := max(int64(l.MaxDocumentBytes), int64(l.MaxMessageBytes))
-	return &bodies{all, budget.New(cmp.Or(process.Limit()/processShare, 4*all)), process}
+	return &bodies{all, cmp.Or(process, budget.New(8*all)), process}
 }
 
 // reserve waits until roughly size bytes are available. They are held until free is called, even on
 // error.
 func (b *bodies) reserve(x *exchange, what budget.What, size int64) (free func(), err error) {
-	claim := b.budget.Claim(what).For(x.caller.ID())
-	return claim.Free, grow(x, claim, size)
+	body := b.begin(x, what)
+	return body.free, body.grow(size)
 }
 
-func grow(x *exchange, claim *budget.Claim, size int64) error {
+// bodyMemory is the memory of one body.
+type bodyMemory struct {
+	budget *budget.Budget
+	x      *exchange
+	ask    budget.Ask
+}
+
+func (b *bodies) begin(x *exchange, what budget.What) *bodyMemory {
+	return &bodyMemory{b.budget, x, budget.Ask{For: what, Key: x.caller.ID()}}
+}
+
+func (m *bodyMemory) free() { m.ask.Onto.Release() }
+
+func (m *bodyMemory) acquire(ctx context.Context, size int) (err error) {
+	m.ask.Bytes = size
+	m.ask.Onto, err = m.budget.Acquire(ctx, m.ask)
+	return err
+}
+
+func (m *bodyMemory) grow(size int64) error {
 	if size <= smallBody {
 		return nil
 	}
-	cost.Release(x.r.Context())
-	ctx, cancel := context.WithTimeout(x.r.Context(), operationTimeout)
+	cost.Release(m.x.r.Context())
+	ctx, cancel := context.WithTimeout(m.x.r.Context(), operationTimeout)
 	defer cancel()
-	if !claim.Grow(ctx.Done(), int(size)) {
+	if m.acquire(ctx, int(size)) != nil {
 		return problem(http.StatusServiceUnavailable, "other large documents are being transferred; try again")
 	}
 	return nil
@@ -70,7 +86,7 @@ func (b *bodies) read(x *exchange, upper int64) (text []byte, free func(), err e
 	if x.body != nil {
 		return x.body, func() {}, nil
 	}
-	claim := b.budget.Claim(budget.Reading).For(x.caller.ID())
+	claim := b.begin(x, budget.BodyReading)
 	limit := b.process.Limit()
 	fitting := min(upper, max(smallBody, cmp.Or(limit/bodyShare, upper)))
 	sent, err := receive(x, claim, fitting)
@@ -82,7 +98,7 @@ func (b *bodies) read(x *exchange, upper int64) (text []byte, free func(), err e
 		err = x.reserve(len(sent) * 3 / 2) // if it is UTF-16
 	}
 	if err != nil {
-		return nil, claim.Free, err
+		return nil, claim.free, err
 	}
 	text, err = decodeBody(sent)
 	switch {
@@ -92,11 +108,11 @@ func (b *bodies) read(x *exchange, upper int64) (text []byte, free func(), err e
 	case len(text) > shortBody && b.process.Full(): // part of any body may have to stay in memory
 		err = problem(http.StatusServiceUnavailable, "this node has no memory left; try again later")
 	}
-	return text, claim.Free, err
+	return text, claim.free, err
 }
 
 // receive returns the bytes of a body, inflated if it is compressed.
-func receive(x *exchange, claim *budget.Claim, upper int64) (text []byte, err error) {
+func receive(x *exchange, claim *bodyMemory, upper int64) (text []byte, err error) {
 	size := x.r.ContentLength
 	if size == 0 {
 		return nil, nil
@@ -127,7 +143,7 @@ func receive(x *exchange, claim *budget.Claim, upper int64) (text []byte, err er
 		if len(text) == cap(text) {
 			more := max(int64(len(text)), 4<<10)
 			more = min(more, size-int64(len(text))+1) // one extra byte to detect EOF
-			if err = grow(x, claim, more); err != nil {
+			if err = claim.grow(more); err != nil {
 				return nil, err
 			}
 			if err = cost.Reserve(x.r.Context(), len(text), len(text)+int(more)); err != nil {

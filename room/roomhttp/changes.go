@@ -15,11 +15,11 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
@@ -95,7 +95,7 @@ func (a *api) reserveDiff(x *exchange, since int64, of room.Info) (free func(), 
 	if since == of.Timestamp {
 		return func() {}, nil
 	}
-	sent, err := a.bodies.reserve(x, budget.Sending, int64(of.Bytes)) // an upper bound
+	sent, err := a.bodies.reserve(x, budget.BodySending, int64(of.Bytes)) // an upper bound
 	if err == nil && since <= 0 {
 		err = x.reserve(of.Bytes)
 	}

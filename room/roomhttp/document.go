@@ -10,11 +10,11 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )
@@ -118,10 +118,10 @@ func (a *api) document(x *exchange, of room.Info, keys ...string) (s *room.Snaps
 		if s, err = a.config.Host.Document(x.r.Context(), of.ID, keys...); err != nil {
 			return nil, func() {}, err
 		}
-		free, err = a.bodies.reserve(x, budget.Sending, int64(s.Size()))
+		free, err = a.bodies.reserve(x, budget.BodySending, int64(s.Size()))
 		return s, free, err
 	}
-	free, err = a.bodies.reserve(x, budget.Sending, int64(of.Bytes))
+	free, err = a.bodies.reserve(x, budget.BodySending, int64(of.Bytes))
 	if err == nil && a.driven.Peers != nil { // a single node shares the room's memory
 		err = x.reserve(2 * of.Bytes)
 	}
@@ -232,7 +232,7 @@ func (a *api) attempt(x *exchange, steps []step, keys []string, must *int64) (no
 	if weight > maxPatched {
 		return 0, nil, tooLarge
 	}
-	done, err := a.bodies.reserve(x, budget.Handling, 2*int64(weight))
+	done, err := a.bodies.reserve(x, budget.BodyHandling, 2*int64(weight))
 	defer done()
 	if err == nil {
 		patches, err = patchesWithin(x.r.Context(), steps, snapshot)

@@ -11,14 +11,14 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/cost"
+	"github.com/weftsync/weft/internal/driver/search"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/search"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )
@@ -147,7 +147,7 @@ func (a *api) find(x *exchange, q *search.Query, at history.Moment) (found []sea
 			size += c.TextSize()
 		}
 	}
-	if free, err = a.bodies.reserve(x, budget.Sending, int64(size)); err == nil {
+	if free, err = a.bodies.reserve(x, budget.BodySending, int64(size)); err == nil {
 		err = cost.Reserve(x.r.Context(), size, 2*size) // the answer grows by copying
 	}
 	return found, s.Timestamp(), free, err
@@ -157,10 +157,10 @@ func (a *api) find(x *exchange, q *search.Query, at history.Moment) (found []sea
 func (a *api) search(x *exchange, q *search.Query, s *room.Snapshot) ([]search.Entity, error) {
 	const componentBytes = 200 // typical of a drawing
 	job := flow.Work(x.room, s.Len()*componentBytes)
-	if err := a.cpu.Acquire(x.r.Context(), job); err != nil {
+	if err := a.env.CPU.Acquire(x.r.Context(), job); err != nil {
 		return nil, err
 	}
-	defer a.cpu.Release(job)
+	defer a.env.CPU.Release(job)
 	return q.Find(x.r.Context(), s)
 }
 

@@ -11,8 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/driver/search"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/search"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/rulesfile"
 )
@@ -177,8 +178,8 @@ func TestEntityWithTheEmptyIDIsFound(t *testing.T) {
 
 func TestSearchWaitsForACPUSlotUntilItsRequestEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := &api{cpu: flow.NewCPU(1)}
-		if err := a.cpu.Acquire(t.Context(), flow.Work("other", 0)); err != nil {
+		a := &api{env: &driver.Env{CPU: flow.NewCPU(1)}}
+		if err := a.env.CPU.Acquire(t.Context(), flow.Work("other", 0)); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

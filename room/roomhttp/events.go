@@ -11,7 +11,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 )
 
 func (a *api) eventOperations() []operation {
@@ -102,7 +102,7 @@ func (a *api) streamPolled(x *exchange, interval time.Duration, write func(conte
 		pause.Reset(wait)
 		select {
 		case <-pause.C:
-		case <-a.driven.Requests.Finished():
+		case <-a.env.Requests.Finished():
 			return nil // the caller resumes at another node
 		case <-ctx.Done():
 			return nil

@@ -8,10 +8,10 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 )
 
@@ -131,12 +131,12 @@ func (a *api) export(x *exchange) (s *room.Snapshot, free func(), err error) {
 	if err != nil && !errors.Is(err, room.ErrNoRoom) {
 		return nil, func() {}, err
 	}
-	claim := a.bodies.budget.Claim(budget.Sending).For(x.caller.ID())
-	if err = grow(x, claim, int64(info.Bytes)); err == nil {
+	claim := a.bodies.begin(x, budget.BodySending)
+	if err = claim.grow(int64(info.Bytes)); err == nil {
 		s, err = a.config.Host.Export(x.r.Context(), x.room)
 	}
 	if err == nil { // the size of a deleted room is known only now
-		err = grow(x, claim, int64(s.Size()-info.Bytes))
+		err = claim.grow(int64(s.Size() - info.Bytes))
 	}
-	return s, claim.Free, err
+	return s, claim.free, err
 }

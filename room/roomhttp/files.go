@@ -10,9 +10,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/filehttp"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
+	"github.com/weftsync/weft/internal/transport/web"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 )
@@ -145,14 +145,14 @@ func (a *api) putFile(x *exchange) error {
 	if encoding := x.r.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" || mediaType(x.r) == "multipart/form-data" {
 		return problem(http.StatusUnsupportedMediaType, "the body must be the file's bytes, without a form or a Content-Encoding; with curl, use -T FILE")
 	}
-	info, created, err := a.files.Put(x.r.Context(), x.room, x.r.PathValue("id"), filehttp.Body(x.w, x.r), x.r.ContentLength)
+	info, created, err := a.files.Put(x.r.Context(), x.room, x.r.PathValue("id"), web.FileBody(x.w, x.r), x.r.ContentLength)
 	if errors.Is(err, files.ErrIncomplete) {
 		return problem(http.StatusBadRequest, "the body is incomplete; send it again")
 	}
 	if err != nil {
 		return err
 	}
-	return x.send(filehttp.Status(created), apiv1.File(info))
+	return x.send(web.UploadStatus(created), apiv1.File(info))
 }
 
 func (a *api) getFile(x *exchange) error {
@@ -161,7 +161,7 @@ func (a *api) getFile(x *exchange) error {
 		return err
 	}
 	defer content.Close()
-	err = filehttp.Send(x.w, x.r, info, content)
+	err = web.SendFile(x.w, x.r, info, content)
 	if err != nil && x.r.Context().Err() == nil { // the response has begun, so only the log can say why it ends
 		a.config.Logger.Warn("a download has failed", "room", truncate(x.room), "id", info.ID, "error", err)
 	}

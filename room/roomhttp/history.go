@@ -1,13 +1,14 @@
 package roomhttp
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/text/jsonvalue"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )
@@ -44,29 +45,23 @@ func (a *api) historyOperations() []operation {
 	}
 }
 
-// noWait is a closed channel, for a claim that must not wait.
-var noWait = func() chan struct{} {
-	c := make(chan struct{})
-	close(c)
-	return c
-}()
-
 // readWithinBudget reads something whose size is known only afterwards. If there is no memory for it, it is
 // dropped, and read again once there is. It counts as memory in use until free is called, even on error.
 func readWithinBudget[T any](a *api, x *exchange, read func() (T, error), size func(T) int) (result T, free func(), err error) {
-	claim := a.bodies.budget.Claim(budget.Sending).For(x.caller.ID())
+	claim := a.bodies.begin(x, budget.BodySending)
 	first, err := read()
 	if err != nil {
-		return result, claim.Free, err
+		return result, claim.free, err
 	}
 	n := size(first)
-	if n <= smallBody || claim.Grow(noWait, n) {
-		return first, claim.Free, nil
+	atOnce, cancel := context.WithCancel(x.r.Context())
+	if cancel(); n <= smallBody || claim.acquire(atOnce, n) == nil {
+		return first, claim.free, nil
 	}
-	if err = grow(x, claim, int64(n)); err == nil {
+	if err = claim.grow(int64(n)); err == nil {
 		result, err = read()
 	}
-	return result, claim.Free, err
+	return result, claim.free, err
 }
 
 // documentAt is like [api.document], for an earlier moment.
@@ -106,7 +101,7 @@ func (a *api) listHistory(x *exchange) (err error) {
 		shown.Items = append(shown.Items, apiv1.HistoryItem{
 			Kind: i.Kind, From: i.From, To: i.To, StartedAt: i.StartedAt, EndedAt: i.EndedAt,
 			ClientID: i.Client, Subject: unlessEmpty(i.Subject), OnBehalfOf: unlessEmpty(i.OnBehalfOf), Created: i.Created, Changed: i.Changed, Deleted: i.Deleted,
-			Entities: apiv1.Entities(i.Entities),
+			Entities: apiv1.Entities(i.Entities), TransientEntities: i.TransientEntities,
 		})
 	}
 	return x.send(http.StatusOK, shown)
@@ -130,11 +125,11 @@ func unlessEmpty(s string) *string {
 // revertBody is a [Revert] in which ids may be numbers too.
 type revertBody struct {
 	apiv1.Revert
-	Subject  jsonid.ID `json:"subject"`
-	ClientID jsonid.ID `json:"clientId"`
+	Subject  jsonvalue.ID `json:"subject"`
+	ClientID jsonvalue.ID `json:"clientId"`
 	Authors  []struct {
-		Subject  jsonid.ID `json:"subject"`
-		ClientID jsonid.ID `json:"clientId"`
+		Subject  jsonvalue.ID `json:"subject"`
+		ClientID jsonvalue.ID `json:"clientId"`
 	} `json:"authors"`
 }
 

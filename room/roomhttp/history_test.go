@@ -15,8 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store/archive"
@@ -142,7 +142,7 @@ func TestVersionsAndCopies(t *testing.T) {
 	p := startPast(t)
 	p.getf("versions").is(200, `{"versions":[]}`)
 	var v apiv1.Version
-	first := p.post("versions", `{"name":"one & two","at":"ADA"}`, idempotencyKey, "k").is(201, fmt.Sprintf(`{"id":"*","name":"one & two","timestamp":%d,"time":"*"}`, p.ada))
+	first := p.post("versions", `{"name":"one & two","at":"ADA"}`, idempotencyKey, "k").is(201, fmt.Sprintf(`{"id":"*","name":"one & two","timestamp":%d,"time":"*","savedAt":"*"}`, p.ada))
 	first.decode(&v)
 	p.post("versions", `{"name":"one & two","at":"ADA"}`, idempotencyKey, "k").is(201, first.body)
 	second := p.post("versions", `{"name":"now"}`)
@@ -266,7 +266,7 @@ func TestHistoryRefusals(t *testing.T) {
 func TestReadWithinBudgetDropsItsResultWhileWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 1 << 20
-		a := &api{bodies: &bodies{budget: budget.New(size)}}
+		a := &api{bodies: &bodies{budget: budget.New(2 * size)}}
 		x := &exchange{caller: allowAll{}, r: httptest.NewRequestWithContext(t.Context(), "GET", "/", nil)}
 		var reads, got atomic.Int32
 		recall := func() func() {

@@ -4,10 +4,10 @@ import (
 	"encoding/json/jsontext"
 	"strings"
 
-	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 // changed is the whole response to a change. The lists are not in Changed, which programs may compare.

@@ -8,7 +8,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/text/usertext"
 )
 
 // decodeBody returns a body as one JSON value in UTF-8, or nil if it is blank.

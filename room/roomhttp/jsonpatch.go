@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weftsync/weft/internal/cost"
+	"github.com/weftsync/weft/internal/memory/cost"
 )
 
 // A JSON Patch (RFC 6902) is applied to the current state of the components it refers to, and the

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/weftsync/weft/internal/jsonequal"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
+	"github.com/weftsync/weft/internal/text/jsonvalue"
 )
 
 // A JSON value is an object, a list ([]any), a bool, nil, or a raw string or number
@@ -125,7 +125,7 @@ func (p *patching) equal(a, b any) bool {
 			y, _ := jsontext.AppendUnquote(nil, b)
 			return bytes.Equal(x, y)
 		}
-		return jsonequal.Numbers(a, b)
+		return jsonvalue.EqualNumbers(a, b)
 	}
 	if _, ok := b.(bool); !ok && b != nil {
 		return false

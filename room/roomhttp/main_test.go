@@ -60,7 +60,7 @@ func serve(t *testing.T, host room.Host, change ...func(*Config)) *fixture {
 type stub struct{ room.Host }
 
 func (stub) Driver() driver.Host {
-	return driver.Host{Resident: func(string) int { return 0 }, EvictIdle: func() {}}
+	return driver.Host{Env: driver.NewEnv("", nil), Resident: func(string) int { return 0 }, EvictIdle: func() {}}
 }
 
 func (x *fixture) create(id string) {

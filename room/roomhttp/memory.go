@@ -8,10 +8,10 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/memory/cost"
+	"github.com/weftsync/weft/internal/text/setting"
 	"github.com/weftsync/weft/room"
 )
 
@@ -26,7 +26,7 @@ func (o *operation) mayLackMemory() bool {
 
 // beginClaim is [cost.Begin] for a request.
 func (a *api) beginClaim(x *exchange) (_ context.Context, end func()) {
-	ctx, end := cost.Begin(x.r.Context(), a.config.Budget, func() int {
+	ctx, end := cost.Begin(x.r.Context(), a.env.Memory, func() int {
 		if x.target == "" || x.target == x.room {
 			return a.driven.Resident(x.room)
 		}
@@ -41,7 +41,7 @@ func (a *api) partitionBytes() int64 {
 	if a.driven.Peers == nil {
 		return 0
 	}
-	return min(12<<20, a.config.Budget.Limit()/8)
+	return min(12<<20, a.env.Memory.Limit()/8)
 }
 
 // maxRoomMemory returns the value of [apiv1.MaxRoomMemory] for a memory limit, which may be that of a room's owner.
@@ -137,7 +137,7 @@ func patchesWithin(ctx context.Context, steps []step, snapshot []byte) ([]byte, 
 // fits returns an error if there is not enough memory to keep size more bytes, for a request that holds some bytes
 // besides its body. Small sizes are accepted as long as new clients are.
 func (a *api) fits(x *exchange, held, size int) error {
-	b := a.config.Budget
+	b := a.env.Memory
 	spares := func() bool { return b.Spares(size) || size <= shortBody && !b.Full() }
 	switch {
 	case spares(), b.Recheck() && spares():

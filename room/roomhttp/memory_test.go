@@ -8,13 +8,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/testutil/hosttest"
 	"github.com/weftsync/weft/room"
 )
 
 // Repeating such a request would not help, so its status is final.
 func TestWhatCanNeverFitIsRefusedForGood(t *testing.T) {
-	x := start(t, func(c *Config) { c.Budget = budget.New(32 << 20) })
+	x := start(t, func(c *Config) { c.Host = hosttest.WithBudget(c.Host, budget.New(32<<20)) })
 	x.create("r")
 	long := `{"timestamp":1,"state":{"a":{"_exists":true,"f":"` + strings.Repeat("x", 9<<20) + `"}}}`
 	var packed bytes.Buffer
@@ -40,7 +41,7 @@ func TestWhatCanNeverFitIsRefusedForGood(t *testing.T) {
 // The tombstones must be in memory for the copy, so waiting for their eviction would not help.
 func TestCopyCountsTheTombstonesOfTheRoomThatItReplaces(t *testing.T) {
 	var host room.Host
-	x := start(t, func(c *Config) { host, c.Budget = c.Host, budget.New(32<<20) })
+	x := start(t, func(c *Config) { host, c.Host = c.Host, hosttest.WithBudget(c.Host, budget.New(32<<20)) })
 	for id, keys := range map[string]int{"r": 10_000, "deleted": 80_000} {
 		_, err := host.Create(t.Context(), id, board(t, keys))
 		mustSucceed(t, err)
@@ -64,7 +65,7 @@ func board(t *testing.T, keys int) *room.Snapshot {
 
 // Timestamps from the clock are half of an export's text, and little of its room.
 func TestExportWithTimestampsFitsIntoOneRequest(t *testing.T) {
-	x := start(t, func(c *Config) { c.Budget = budget.New(32 << 20) })
+	x := start(t, func(c *Config) { c.Host = hosttest.WithBudget(c.Host, budget.New(32<<20)) })
 	var state, timestamps []string
 	for i := range 12_400 {
 		state = append(state, fmt.Sprintf(`"%036d/block":{"_exists":true,"position":[1,2],"size":[200,200],"rotateZ":0,"rank":"a0","parentId":null}`, i))

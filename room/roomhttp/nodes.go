@@ -8,8 +8,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 func (a *api) nodeOperations() []operation {

@@ -3,8 +3,8 @@ package roomhttp
 import (
 	"testing"
 
-	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 func TestListSingleNode(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/inflight"
+	"github.com/weftsync/weft/internal/memory/cost"
+	"github.com/weftsync/weft/internal/transport/web"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -100,7 +100,7 @@ type exchange struct {
 }
 
 func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
-	tracked := inflight.Begin(a.driven.Requests, w, r, o.requestBody != nil)
+	tracked := web.Begin(&a.env.Requests, w, r, o.requestBody != nil)
 	defer tracked.End()
 	noted := &statusWriter{ResponseWriter: tracked.W}
 	x := &exchange{op: o, w: noted, r: tracked.R, untrack: tracked.Detach}

@@ -39,7 +39,7 @@ func (x *exchange) ownSpan(h *history.History, span history.Span, authors []hist
 func isBy(item history.Item, authors []history.Author) bool {
 	by := meta.Author{Subject: item.Subject, Client: item.Client, User: item.OnBehalfOf}
 	return slices.ContainsFunc(authors, func(a history.Author) bool {
-		return meta.Selection{Subject: a.Subject, Client: a.Client}.Names(by)
+		return meta.Scope{Subject: a.Subject, Client: a.Client}.Names(by)
 	})
 }
 

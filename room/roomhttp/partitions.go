@@ -3,7 +3,7 @@ package roomhttp
 import (
 	"net/http"
 
-	"github.com/weftsync/weft/internal/apiv1"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 func (a *api) partitionOperations() []operation {

@@ -15,7 +15,7 @@ type shared struct {
 	driver.Cluster
 }
 
-func (h shared) Driver() driver.Host { return driver.Host{Cluster: h} }
+func (h shared) Driver() driver.Host { return driver.Host{Env: driver.NewEnv("", nil), Cluster: h} }
 
 func (shared) Owners(context.Context) ([]string, error) { return []string{"a.1", "", "b.1"}, nil }
 

@@ -9,11 +9,11 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room/protocol"
 )
 

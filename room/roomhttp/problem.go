@@ -7,11 +7,11 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/filehttp"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
+	"github.com/weftsync/weft/internal/transport/web"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/history"
@@ -123,7 +123,7 @@ var settingProblems = []struct {
 }
 
 // spell returns a setting as the program that serves the API names it.
-func (a *api) spell(term setting.Term) string { return a.config.Spelling.Of(term) }
+func (a *api) spell(term setting.Term) string { return a.env.Spelling.Of(term) }
 
 // problemOf returns the response for err, or nil if err should appear only in the log.
 func (a *api) problemOf(err error) (p *Problem) {
@@ -204,6 +204,6 @@ func (a *api) fail(x *exchange, noted *statusWriter, err error) {
 		a.config.Logger.Warn("a request to the API has failed", "operation", x.op.id, "room", truncate(x.room), "error", err)
 	}
 	if noted.status == 0 {
-		filehttp.Refuse(noted, x.r, p.Answer)
+		web.Refuse(noted, x.r, p.Answer)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/roomfile"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )
@@ -133,13 +133,13 @@ func readRestore(text []byte, r *room.Restore) (history.Moment, error) {
 }
 
 // readDocument parses a [Snapshot]. state is the place of its state in the body. bare is as in
-// [roomfile.LacksState].
+// [storage.LacksState].
 func readDocument(text []byte, state string, bare ...string) (*room.Snapshot, error) {
 	s, err := room.ParseSnapshot(text)
 	if err != nil {
 		return nil, problem(http.StatusBadRequest, "document: %s", err.Error())
 	}
-	if roomfile.LacksState(text, bare...) {
+	if storage.LacksState(text, bare...) {
 		return nil, problem(http.StatusBadRequest, `document has no state; an empty one is {"timestamp":0,"state":{}}`)
 	}
 	return s, members(text, func(name string, value jsontext.Value) error {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/internal/text/jsonvalue"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 // Revocations withdraws access granted by tokens. Each name starts with its kind: jti:, subject: or
@@ -110,10 +110,10 @@ func (a *api) listRevocations(x *exchange) error {
 // readRevoke reads a [Revoke] from the body, in which ids may also be numbers.
 func (a *api) readRevoke(x *exchange) (apiv1.Revoke, error) {
 	var body struct {
-		JTI      jsonid.ID `json:"jti"`
-		Subject  jsonid.ID `json:"subject"`
-		ClientID jsonid.ID `json:"clientId"`
-		TTL      string    `json:"ttl"`
+		JTI      jsonvalue.ID `json:"jti"`
+		Subject  jsonvalue.ID `json:"subject"`
+		ClientID jsonvalue.ID `json:"clientId"`
+		TTL      string       `json:"ttl"`
 	}
 	err := a.bodies.decode(x, &body)
 	return apiv1.Revoke{Whose: apiv1.Whose{JTI: string(body.JTI), Subject: string(body.Subject), ClientID: string(body.ClientID)}, TTL: body.TTL}, err

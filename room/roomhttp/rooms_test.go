@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 )
 

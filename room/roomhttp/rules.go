@@ -4,13 +4,13 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/request"
 	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 func (a *api) ruleOperations() []operation {
@@ -92,7 +92,7 @@ func (a *api) checkPresenceRules(x *exchange, client string, patches []byte) err
 	if found == nil {
 		return nil
 	}
-	driver.NoteViolations(a.driven.Rules, a.driven.Journal, x.room, client, found)
+	driver.NoteViolations(a.driven.Rules, a.env.Journal, x.room, client, found)
 	refusal := new(rules.Error)
 	refusal.Add(found, 0)
 	return refusal
@@ -176,7 +176,7 @@ func (a *api) checkRoom(x *exchange, repair bool) error {
 	if err != nil {
 		return err
 	}
-	free, err := a.bodies.reserve(x, budget.Handling, int64(info.Bytes))
+	free, err := a.bodies.reserve(x, budget.BodyHandling, int64(info.Bytes))
 	defer free()
 	if err != nil {
 		return err
@@ -213,6 +213,7 @@ var ruleDescriptions = map[string]string{
 	rules.ByRole:      "an edit that the session's role does not allow",
 	rules.ByLock:      "an edit of something that is locked",
 	rules.Identity:    "presence that differs from the token",
+	rules.ByAuthor:    "an edit in another author's name",
 }
 
 // describeRule describes the event of a broken rule.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/near"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 const maxWarnings = 10
@@ -54,7 +54,7 @@ func missingFromSchema(set *rules.Set, name string, takesFields bool) string {
 		}
 		name, _, _ = strings.Cut(name, ".")
 	}
-	return fmt.Sprintf("the schema has no component %.100q%s", name, near.Suggest("", name, components))
+	return fmt.Sprintf("the schema has no component %.100q%s", name, shorttext.Suggest("", name, components))
 }
 
 // missingField is like missingFromSchema, for a name that begins with prefix, which is a known component and a dot.
@@ -66,5 +66,5 @@ func missingField(prefix, name string, fields []string) string {
 	if slices.Contains(known, name) {
 		return ""
 	}
-	return fmt.Sprintf("the schema has no field %.100q%s", name, near.Suggest(prefix, name, known))
+	return fmt.Sprintf("the schema has no field %.100q%s", name, shorttext.Suggest(prefix, name, known))
 }

@@ -10,11 +10,11 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/rolename"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/naming"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 )
 
@@ -164,7 +164,7 @@ func (a *api) changeSession(x *exchange) error {
 }
 
 func (a *api) setRole(x *exchange, session, role string) error {
-	if err := rolename.Check(role); err != nil {
+	if err := naming.CheckRole(role); err != nil {
 		return problem(http.StatusBadRequest, "role %v", err)
 	}
 	return a.config.Host.SetRole(x.r.Context(), x.room, session, role)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/observe/trace"
 )
 
 func TestTraceShowsFramesWithoutTheirContent(t *testing.T) {

@@ -9,7 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store/archive"
@@ -36,7 +37,7 @@ func besideLargeWork(t *testing.T, rooms map[string]int, test func(t *testing.T,
 		mustSucceed(t, err)
 		defer func() { mustSucceed(t, single.Close(context.Background())) }()
 		b := budget.New(256 << 20)
-		m := room.NewManager(room.Config{Storage: single, Budget: b, MaxSaves: 2})
+		m := room.NewManager(driver.Within(driver.NewEnv("", b), room.Config{Storage: single, MaxSaves: 2}))
 		defer func() { mustSucceed(t, m.CloseAll(context.Background(), protocol.CloseRestart)) }()
 		for id, keys := range rooms {
 			var state []string
@@ -48,7 +49,8 @@ func besideLargeWork(t *testing.T, rooms map[string]int, test func(t *testing.T,
 			_, err = m.Create(t.Context(), id, s)
 			mustSucceed(t, err)
 		}
-		end := b.Occupy(256 << 20)
+		other, _ := b.Acquire(t.Context(), budget.Ask{Class: budget.GoesAhead, For: budget.Work, Bytes: 256 << 20})
+		end := other.Release
 		defer end()
 		test(t, m, end)
 	})

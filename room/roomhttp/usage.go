@@ -7,8 +7,8 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/roomprefix"
+	"github.com/weftsync/weft/internal/text/naming"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 )
 
@@ -23,7 +23,7 @@ func (a *api) usageOperations() []operation {
 }
 
 func (a *api) getUsage(x *exchange) error {
-	if err := roomprefix.Check(x.text("prefix")); err != nil {
+	if err := naming.CheckPrefix(x.text("prefix")); err != nil {
 		return problem(http.StatusBadRequest, "prefix %s", err)
 	}
 	var usage apiv1.Usage

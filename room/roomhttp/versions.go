@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/weftsync/weft/internal/apiv1"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 func (a *api) versionOperations() []operation {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/apiv1"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 )
 
 // inert has the standard elements that an application may add. None of them runs or loads anything, takes input, or

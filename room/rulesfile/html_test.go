@@ -1,7 +1,11 @@
 package rulesfile
 
 import (
+	"encoding/json"
+	"maps"
 	"net/url"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -12,45 +16,42 @@ import (
 
 var cleanHTML = newCleaner().clean
 
-var harmlessHTML = []string{
-	"", "1 < 2 & 3 > 2", `<p style="text-align: center;"></p>`, "<P>one<br/>two\r\n</P>",
-	`<p style="text-align: left;">It's "so"&nbsp;&amp; &lt;script&gt; é 🎨 <strong><em><u>all</u></em></strong></p>`,
-	`<p><span style="color: rgb(255, 0, 0);">red</span><span style="color:#F00">too</span><span>x</span><span style="">y</span></p>`,
-	`<span style="color: var(--text, oklch(0.5 0.1 20 / 50%)) !important; font-family: &quot;Noto Sans&quot;, serif;">pasted</span>`,
-	`<a target="_blank" rel="noopener noreferrer" href="https://例え.jp/a b?c=1&amp;d=%zz#e">link</a>`,
-	`<a target="_self" rel="nofollow" class="mw-redirect" href="/wiki/Help:Link" title="a = <b>">pasted</a>`,
-	`<a href="mailto:a@example.com">a</a><a href="tel:+1 23">b</a><a href="">c</a><a href='example.com'>d</a>`,
-	`<mark data-color="#ff0" style="background-color: #ff0; color: inherit">marked</mark><ul><li><s>done</s></li></ul>`,
+// htmlCases is the table that also tests the browser module's cleaner, in integration/editor/src/ordinary/safety.test.ts.
+type htmlCases struct {
+	Kept      []string // Both cleaners keep these byte for byte.
+	Allowable []string // The module keeps these, and the server does with allowHtml.
+	// Both make Clean of HTML. A case has inPage if the module's result differs, as it does for what rules could allow.
+	Cleaned []struct{ HTML, Clean string }
 }
 
-var harmfulHTML = map[string]string{
-	`<p style="text-align: left;" onclick="x()">It is <b>so</b></p>`:          `<p style="text-align: left">It is <b>so</b></p>`,
-	`<span style="position: fixed; color: red; background: url(/x)">a</span>`: `<span style="color: red">a</span>`,
-	`<span style="color: \75rl(/x)">a</span>`:                                 `<span>a</span>`,
-	`a<img src=x onerror=x()>b<script>x()</script>c<iframe src=/></iframe>d`:  "abcd",
-	`<a href=" JaVa&#9;script:x()">a</a>`:                                     "<a>a</a>",
-	`<a href="java&#9script:x()">a</a>`:                                       "<a>a</a>",
-	`<a href="javascript&colon;x()">a</a>`:                                    "<a>a</a>",
-	`<a href="data:text/html,x">a</a>`:                                        "<a>a</a>",
-	`<a href="/" href="javascript:x()">a</a>`:                                 `<a href="/">a</a>`,
-	`a<img src=x onerror=x() `:                                                "a",
-	`a<a title="`:                                                             "a",
-	`<p>a</p onclick=x()>`:                                                    "<p>a</p>",
-	`a<!-- --!><img src=x onerror=x()> -->`:                                   "a --&gt;",
-	`<td title="it's">it's</td><td>"so"</td>`:                                 `it's "so" `,
-	`if x<y then stop`:                                                        "if x&lt;y then stop",
-	`<table><tr><td>a<wbr>b</table>`:                                          "ab",
-	`<object id="x">a<frame src="y">b`:                                        "ab",
-	`<noscript><p title="</noscript><img src=x onerror=x()>">`:                `"&gt;`,
-	`<svg><style><a title="</style><img src=x onerror=x()>">`:                 `&lt;svg&gt;"&gt;`,
-	`<math><mtext><table><mglyph><style><img src=x onerror=x()>`:              "&lt;math&gt;&lt;mtext&gt;&lt;table&gt;&lt;mglyph&gt;&lt;style&gt;",
-	`<p>n<k holds</p><p>a<b and c>d <b>e</b></p>`:                             "<p>n&lt;k holds</p><p>a&lt;b and c&gt;d <b>e</b></p>",
-	`<o:p>a</o:p><x-y z>b</x-y><k onclick=x()>`:                               "ab",
-	`<<script></script>img src=x onerror=x()>`:                                "&lt;img src=x onerror=x()&gt;",
+func readHTMLCases(t testing.TB) (cases htmlCases) {
+	t.Helper()
+	data, err := os.ReadFile("testdata/html.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := json.Unmarshal(data, &cases); err != nil {
+		t.Fatal(err)
+	}
+	return cases
+}
+
+// brokenHTML has the texts whose words only the server rescues, since it stores the result.
+var brokenHTML = map[string]string{
+	`a<img src=x onerror=x() `:                    "a",
+	`a<a title="`:                                 "a",
+	`<p>a</p onclick=x()>`:                        "<p>a</p>",
+	`<td title="it's">it's</td><td>"so"</td>`:     `it's "so" `,
+	`if x<y then stop`:                            "if x&lt;y then stop",
+	`<table><tr><td>a<wbr>b</table>`:              "ab",
+	`<object id="x">a<frame src="y">b`:            "ab",
+	`<p>n<k holds</p><p>a<b and c>d <b>e</b></p>`: "<p>n&lt;k holds</p><p>a&lt;b and c&gt;d <b>e</b></p>",
+	`<o:p>a</o:p><x-y z>b</x-y><k onclick=x()>`:   "ab",
+	`<<script></script>img src=x onerror=x()>`:    "&lt;img src=x onerror=x()&gt;",
 }
 
 func TestHarmlessHTMLIsKeptByteForByte(t *testing.T) {
-	for _, text := range append(harmlessHTML, strings.Repeat("<b><i>", 50_000)+"deep") {
+	for _, text := range append(readHTMLCases(t).Kept, strings.Repeat("<b><i>", 50_000)+"deep") {
 		if got := cleanHTML(text); got != text {
 			t.Errorf("%.200s\nbecame %.200s", text, got)
 		}
@@ -58,9 +59,33 @@ func TestHarmlessHTMLIsKeptByteForByte(t *testing.T) {
 }
 
 func TestHarmfulHTMLKeepsItsWords(t *testing.T) {
-	for text, want := range harmfulHTML {
+	cases := maps.Clone(brokenHTML)
+	for _, c := range readHTMLCases(t).Cleaned {
+		cases[c.HTML] = c.Clean
+	}
+	for text, want := range cases {
 		if got := cleanHTML(text); got != want {
 			t.Errorf("%s\nbecame %s\nwant   %s", text, got, want)
+		}
+	}
+}
+
+// The module must keep every element that rules could allow, and learns of a new one only from the table.
+func TestTableHasAllThatRulesCanAllow(t *testing.T) {
+	cases := readHTMLCases(t)
+	all := strings.Join(slices.Concat(cases.Kept, cases.Allowable), "")
+	for _, name := range slices.Concat(formatting, inert) {
+		if !regexp.MustCompile("<" + name + "[ />]").MatchString(all) {
+			t.Errorf("testdata/html.json has no <%s>", name)
+		}
+	}
+	set, err := load(t, "allowHtml: [class, data-*, my-formula, <latex>, <my_tag>, "+strings.Join(inert, ", ")+"]", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range cases.Allowable {
+		if got := set.CleanHTML(text); got != text || cleanHTML(text) == text {
+			t.Errorf("%s\nbecame %s with allowHtml, and %s without", text, got, cleanHTML(text))
 		}
 	}
 }
@@ -100,10 +125,14 @@ func TestApplicationAllowsItsOwnHTML(t *testing.T) {
 
 // FuzzCleanHTML judges the result by the tree that a browser would make of it.
 func FuzzCleanHTML(f *testing.F) {
-	for _, text := range harmlessHTML {
+	cases := readHTMLCases(f)
+	for _, text := range cases.Kept {
 		f.Add(text)
 	}
-	for text := range harmfulHTML {
+	for _, c := range cases.Cleaned {
+		f.Add(c.HTML)
+	}
+	for text := range brokenHTML {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -48,6 +48,9 @@ func (r *reader) wovenCanvas() error {
 	if err := r.addSchemaFile(wovenCanvasSchema); err != nil {
 		return err
 	}
+	// Woven Canvas 2.1 has this field, and the generated schema is that of 1.7. The block has the size of the cropped region.
+	c.Schema["image"].Fields["crop"] = rules.Def{Type: "tuple", Length: 4, ElementDef: &rules.Def{Type: "number", Btype: "float64"}, Default: []byte("[0,0,1,1]")}
+	c.Ties = [][2]rules.Field{{{Component: "image", Name: "crop"}, {Component: "block", Name: "size"}}}
 	r.guardEditorValues()
 	c.ManualLast = []rules.Field{{Component: "arcArrow", Name: "value"}} // three points, and the thickness
 	for component, described := range c.Schema {
@@ -83,4 +86,5 @@ func (r *reader) guardEditorValues() {
 	guard("penStroke.thickness", within(0.001, 1e9))
 	guard("block.position block.size penStroke.points", within(-1e9, 1e9))
 	guard("connector.startBlockUv connector.endBlockUv elbowArrow.points", within(-1e6, 1e6)) // in multiples of a block's size
+	guard("image.crop", within(0, 1))                                                         // in fractions of the whole image
 }

@@ -43,6 +43,8 @@ func TestSchemaKeepsThePresetsGuards(t *testing.T) {
 		{"penStroke", "fields: {points: {type: buffer, size: 9, elementDef: {type: number, btype: float64}}}", `"points":{"0":1e12}`, `"points":[-1e6,null]`},
 		{"block", "", `"size":[1,1700000000000]`, `"size":[0,null],"position":[-1e9,1e-20]`},
 		{"connector", "", `"endBlockUv":[-1e12,0]`, `"endBlockUv":[-0.2,1.5]`},
+		{"image", "", `"crop":[0,0,1,1.5]`, `"crop":[0.25,0,1,0.5]`},
+		{"image", "fields: {crop: {type: tuple, length: 4, elementDef: {type: number, btype: float64}}}", `"crop":[-1,0,1,1]`, `"crop":[0,0,1,1]`},
 		{"layer", "fields: {locked: {type: string}}", `"locked":"yes"`, `"locked":true`},
 		{"connector", "fields: {endBlock: {type: boolean}}", `"endBlock":true`, `"endBlock":"a"`},
 		{"text", "fields: {content: {type: string}}", `"content":"<img onerror=x>"`, `"content":"<p>x</p>"`},
@@ -61,6 +63,21 @@ func TestSchemaKeepsThePresetsGuards(t *testing.T) {
 				t.Errorf("with %s, %s has %d violations, want %d", component, fields, len(found), want)
 			}
 		}
+	}
+}
+
+func TestPresetKnowsTheCropOfAnImage(t *testing.T) {
+	set, err := load(t, "extends: woven-canvas\nunknown: refuse", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for crop, want := range map[string]int{`[0,0,1,1]`: 0, `[0.1,0.2,0.3,0.4]`: 0, `null`: 1, `"all"`: 1, `[0,0,1]`: 1, `[0,0,1,1,1]`: 1, `[0,0,2,1]`: 1} {
+		if found, _ := policy.InspectPatches([]byte(`[{"e/image":{"_exists":true,"crop":`+crop+`}}]`), set); len(found) != want {
+			t.Errorf("the crop %s has %d violations, want %d", crop, len(found), want)
+		}
+	}
+	if key, name, _ := set.TiedTo(`"e/block"`, `"size"`); key+name != `"e/image""crop"` {
+		t.Errorf("a size is tied to %s of %s", name, key)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room"
@@ -27,7 +28,11 @@ func startRecipe(t *testing.T, heading string) recipeFixture {
 	if found == nil {
 		t.Fatalf("there is no such recipe: %v", err)
 	}
-	loaded, err := Parse(found[1], "")
+	return startWithRules(t, found[1])
+}
+
+func startWithRules(t *testing.T, text []byte) recipeFixture {
+	loaded, err := Parse(text, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,4 +180,34 @@ func TestTemplateRecipe(t *testing.T) {
 	bob.writes(false, `{"bg/block":{"_exists":false},"l/layer":{"_exists":false}}`)
 	bob.writes(true, `{"n/block":{"rotateZ":1}}`)
 	c.join("r", "ada", "designer").writes(true, `{"bg/block":{"rotateZ":1}}`)
+}
+
+func TestRightsByComponentRecipe(t *testing.T) {
+	c := startRecipe(t, "Rights by component")
+	ada, bob := c.join("r", "ada", ""), c.join("r", "bob", "")
+	ada.writes(true, `{"n/note":{"_exists":true},"c/comment":{"_exists":true,"author":"bob"}}`)
+	ada.receives(`{"c/comment":{"author":"ada"}}`)
+	bob.writes(true, `{"n/note":{"x":1}}`)
+	bob.writes(false, `{"c/comment":{"text":"I agree"},"n/comment":{"_exists":true}}`)
+	bob.writes(false, `{"c/comment":{"_exists":false}}`)
+	ada.writes(false, `{"c/comment":{"author":"bob"}}`)
+	bob.writes(true, `{"n/note":{"_exists":false}}`)
+}
+
+func TestIdentityFollowsAGrant(t *testing.T) {
+	c := startWithRules(t, []byte("identity: {person.role: role}\ndefaultRole: member\nroles: {lead: {change: all}, member: {change: own}}"))
+	ada, bob := c.join("r", "ada", ""), c.join("r", "bob", "lead")
+	ada.shows(`{"a/person":{"_exists":true,"role":"lead"}}`)
+	bob.receives(`{"a/person":{"_exists":true,"role":"member"}}`)
+	grant := func(d time.Duration) {
+		if err := c.rooms.Moderate(t.Context(), "r", room.Measure{Subject: "ada", Role: new("lead")}, d); err != nil {
+			t.Fatal(err)
+		}
+	}
+	grant(time.Hour)
+	bob.receives(`{"a/person":{"role":"lead"}}`)
+	ada.shows(`{"b/person":{"_exists":true}}`)
+	bob.receives(`{"b/person":{"_exists":true,"role":"lead"}}`)
+	grant(0)
+	bob.receives(`{"a/person":{"role":"member"},"b/person":{"role":"member"}}`)
 }

@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/rolename"
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/naming"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 )
 
 func (r *reader) roles(f yamlfile.Field) error {
@@ -19,7 +19,7 @@ func (r *reader) roles(f yamlfile.Field) error {
 		if named.Name == "" {
 			return errorAt(named.Line, "a role needs a name")
 		}
-		if err := rolename.Check(named.Name); err != nil {
+		if err := naming.CheckRole(named.Name); err != nil {
 			return errorAt(named.Line, "the name of a role %w", err)
 		}
 		r.RoleOrder = append(r.RoleOrder, named.Name)
@@ -35,10 +35,13 @@ func (r *reader) role(f yamlfile.Field) (*rules.Role, error) {
 	if yamlfile.IsNull(f.Value) {
 		return role, nil
 	}
-	names := []string{"create", "change", "delete", "unlock", "components"}
+	names := []string{"create", "change", "delete", "unlock", "components", "onlyOwn"}
 	given, err := members(f.Value, "the role "+f.Name, names...)
 	if err == nil {
 		err = notEmpty(f.Value, "components", "list some, or remove the key to allow all")
+	}
+	if err == nil {
+		err = notEmpty(f.Value, "onlyOwn", "list the components that only their author may change, or remove the key")
 	}
 	for _, name := range names {
 		member, ok := given[name]
@@ -52,6 +55,8 @@ func (r *reader) role(f yamlfile.Field) (*rules.Role, error) {
 			role.Delete, err = readScope(member)
 		case name == "unlock":
 			role.Unlock, err = readBool(member)
+		case name == "onlyOwn":
+			role.OnlyOwn, err = r.components(member)
 		default:
 			role.Components, err = r.components(member)
 		}
@@ -85,22 +90,73 @@ func readScope(f yamlfile.Field) (rules.Scope, error) {
 	return rules.Scope(text), err
 }
 
-// components reads the names of a role's components. If there is a schema, that must have them.
+// components reads the names in a role's components or onlyOwn. If there is a schema, that must have them.
 func (r *reader) components(f yamlfile.Field) (names []string, err error) {
 	for _, item := range items(f.Value) {
 		name, _ := yamlfile.Text(item)
 		switch _, described := r.Schema[name]; {
 		case name == "" || strings.Contains(name, ","):
-			return nil, errorAt(item.Line, "components must be a list of names, as in [comment, reaction]")
+			return nil, errorAt(item.Line, "%s must be a list of names, as in [comment, reaction]", f.Name)
 		case !described && len(r.Schema) > 0 && r.RefuseUnknown:
-			return nil, errorAt(item.Line, "components: the schema has no component %.50q%s", name, hint(name, slices.Sorted(maps.Keys(r.Schema))))
+			return nil, errorAt(item.Line, "%s: the schema has no component %.50q%s", f.Name, name, hint(name, slices.Sorted(maps.Keys(r.Schema))))
 		case !described && r.misspelt(name) != "":
-			return nil, errorAt(item.Line, "components: the schema has no component %.50q, did you mean %s? If not, add it to the schema", name, r.misspelt(name))
+			return nil, errorAt(item.Line, "%s: the schema has no component %.50q, did you mean %s? If not, add it to the schema", f.Name, name, r.misspelt(name))
 		}
-		r.warnOfComponent(item.Line, name)
+		if f.Name != "onlyOwn" {
+			r.warnOfComponent(item.Line, name)
+		} else if err := r.checkOnlyOwn(item.Line, name); err != nil {
+			return nil, err
+		}
 		names = append(names, name)
 	}
 	return names, nil
+}
+
+// checkOnlyOwn is stricter than the checks of a role's components, because a wrong name here would leave the component open to all.
+func (r *reader) checkOnlyOwn(line int, name string) error {
+	switch _, described := r.Schema[name]; {
+	case described:
+		return r.checkHasAuthor(line, "onlyOwn", name)
+	case len(r.Schema) > 0:
+		return errorAt(line, "onlyOwn: the schema has no component %.50q%s", name, hint(name, slices.Sorted(maps.Keys(r.Schema))))
+	case strings.ContainsAny(name, notInNames+"."), isScopeWord(name):
+		return errorAt(line, "onlyOwn: %.50q is not the name of a component; list each by its name, as in [comment, vote]", name)
+	}
+	return nil
+}
+
+// checkHasAuthor returns an error unless a component belongs to the document's entities.
+func (r *reader) checkHasAuthor(line int, key, component string) error {
+	isIdentity := slices.ContainsFunc(r.Identity, func(c rules.Claimed) bool { return c.Component == component })
+	switch c := r.Schema[component]; {
+	case c.Singleton:
+		return errorAt(line, "%s: %s is a singleton, which has no author; name a component of an entity", key, component)
+	case isIdentity, c.Sync != "" && c.Sync != "document":
+		return errorAt(line, "%s: %s is not stored in the document, so it has no author; for names in presence, use identity", key, component)
+	}
+	return nil
+}
+
+func (r *reader) authors(f yamlfile.Field) error {
+	for _, item := range items(f.Value) {
+		if text, _ := yamlfile.Text(item); strings.ContainsAny(text, notInNames) {
+			return errorAt(item.Line, "authors must be a list of fields, as in [comment.author, vote.voter]")
+		}
+		field, err := r.field(item, "authors", "string")
+		if err != nil {
+			return err
+		}
+		if err := r.checkHasAuthor(item.Line, "authors", field.Component); err != nil {
+			return err
+		}
+		if field.Name == "_exists" || field.Name == "_version" {
+			return errorAt(item.Line, "authors: %s is reserved; name a string field of %s", field.Name, field.Component)
+		}
+		if !slices.ContainsFunc(r.Authors, func(a rules.AuthorField) bool { return a.Field == field }) {
+			r.Authors = append(r.Authors, rules.AuthorField{FieldRef: rules.FieldRef{Field: field}})
+		}
+	}
+	return nil
 }
 
 // misspelt returns the schema's component that differs from a name only in case or by a plural, or "". Any other

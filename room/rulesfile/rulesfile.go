@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 	"github.com/weftsync/weft/room"
 )
 
@@ -92,6 +92,7 @@ var keys = []struct {
 	{"locks", (*reader).locks},
 	{"follows", (*reader).follows},
 	{"identity", (*reader).identity},
+	{"authors", (*reader).authors},
 	{"roles", (*reader).roles},
 	{"defaultRole", (*reader).defaultRole},
 }

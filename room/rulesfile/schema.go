@@ -13,8 +13,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/usertext"
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/usertext"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 )
 
 // schema reads the path of a schema, or the schema itself.

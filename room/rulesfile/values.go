@@ -10,8 +10,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/near"
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/shorttext"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 )
 
 // errorAt returns an error that begins with its line, as do all errors of this file's functions.
@@ -22,7 +22,7 @@ func errorAt(line int, format string, args ...any) error {
 // hint ends the message about an unknown name with the nearest known one, or else with the first few.
 func hint(typed string, known []string) string {
 	const maxListed = 20
-	search := near.Search{Typed: typed}
+	search := shorttext.Search{Typed: typed}
 	for _, name := range known {
 		search.See(name)
 	}

@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/near"
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/shorttext"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 )
 
 // Some files are valid, but cannot do what they seem to say. They get warnings instead of errors, and keep their
@@ -21,7 +21,7 @@ func (r *reader) warn(line int, format string, args ...any) {
 
 // warnIfIneffective looks at the finished rules.
 func (r *reader) warnIfIneffective() {
-	if len(r.Schema)+len(r.Trees)+len(r.HTML)+len(r.URLs)+len(r.Identity)+len(r.Roles) == 0 && r.MaxEntities == 0 && r.OldestBuild == 0 {
+	if len(r.Schema)+len(r.Trees)+len(r.HTML)+len(r.URLs)+len(r.Identity)+len(r.Authors)+len(r.Roles) == 0 && r.MaxEntities == 0 && r.OldestBuild == 0 {
 		r.Warnings = append(r.Warnings, "the rules are empty or have no effect, so nothing is protected; for the Woven Canvas editor, write extends: woven-canvas")
 	}
 }
@@ -53,6 +53,10 @@ func (r *reader) warnOfRoles(roles yamlfile.Field) {
 			r.warn(f.Line, "the role %q is only for sessions that name it, and sessions without a role only read; add defaultRole: %[1]q", f.Name)
 		case !role.Create && role.Change == "" && role.Delete == "" && (role.Unlock || role.Components != nil):
 			r.warn(f.Line, "the role %s only reads, because unlock and components allow nothing by themselves; add create, change or delete", f.Name)
+		case role.OnlyOwn != nil && role.Change != rules.All && role.Delete != rules.All:
+			r.warn(f.Line, "onlyOwn has no effect in the role %s, because it only narrows all to own; write change: all or delete: all, or remove the key", f.Name)
+		case role.Components != nil && slices.ContainsFunc(role.OnlyOwn, func(name string) bool { return !slices.Contains(role.Components, name) }):
+			r.warn(f.Line, "onlyOwn names a component that the role %s may not write at all; add it to components too, or remove it", f.Name)
 		}
 	}
 }
@@ -60,9 +64,14 @@ func (r *reader) warnOfRoles(roles yamlfile.Field) {
 // notInNames has the characters that show a pattern, a key or several names where one name belongs.
 const notInNames = "*?[]{}|!^/,; "
 
+// isScopeWord reports whether a name says how much is allowed, and so is hardly a component's.
+func isScopeWord(name string) bool {
+	return slices.Contains(strings.Fields("all any everything own none true false"), strings.ToLower(name))
+}
+
 // warnOfComponent checks a name in a role's components.
 func (r *reader) warnOfComponent(line int, name string) {
-	search := near.Search{Typed: name}
+	search := shorttext.Search{Typed: name}
 	for known := range r.Schema {
 		if !strings.Contains(strings.ToLower(name), strings.ToLower(known)) { // as textNote does, on purpose
 			search.See(known)
@@ -74,7 +83,7 @@ func (r *reader) warnOfComponent(line int, name string) {
 	case c.Sync == "ephemeral":
 		r.warn(line, "components: %s is presence, and the list limits only the document; remove the name", name)
 	case described:
-	case strings.ContainsAny(name, notInNames), r.Schema[owner].Fields != nil, slices.Contains(strings.Fields("all any everything own none true false"), strings.ToLower(name)):
+	case strings.ContainsAny(name, notInNames), r.Schema[owner].Fields != nil, isScopeWord(name):
 		r.warn(line, "%s; list each component by its name, or remove the key to allow all", taken)
 	case len(search.Near()) > 0:
 		r.warn(line, "%s, which the schema lacks; did you mean %s? If not, add it to the schema", taken, slices.Min(search.Near()))

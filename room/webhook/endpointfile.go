@@ -7,8 +7,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weftsync/weft/internal/usertext"
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/usertext"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 )
 
 // ParseEndpoints reads a YAML list of endpoints. The error completes the sentence "the file …",

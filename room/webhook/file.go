@@ -20,8 +20,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/logfile"
-	"github.com/weftsync/weft/internal/osfile"
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/room"
 )
 
@@ -47,7 +46,7 @@ type File struct {
 	writes  chan chan struct{} // takes a request to write, which is closed when that is done
 	stalled atomic.Bool        // the last write was slow, so no room waits for the next
 	writing sync.Mutex         // held while file is appended to or restarted; taken before mu
-	file    logfile.File
+	file    osfile.Log
 
 	mu        sync.Mutex
 	rooms     map[string]*roomRecord // rooms currently loaded
@@ -132,8 +131,8 @@ func OpenFile(dir string, log *slog.Logger, dropped func(events int64)) (*File, 
 	return q, nil
 }
 
-func (q *File) series() logfile.Series {
-	return logfile.Series{Dir: q.dir, Prefix: eventsPrefix, Suffix: ".log"}
+func (q *File) series() osfile.Series {
+	return osfile.Series{Dir: q.dir, Prefix: eventsPrefix, Suffix: ".log"}
 }
 
 func (q *File) path(first int64) string { return q.series().Path(first) }

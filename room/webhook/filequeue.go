@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/weftsync/weft/internal/flow"
 )
@@ -62,6 +63,8 @@ func (q *File) Wake(context.Context) error {
 	return nil
 }
 
+var readers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 64<<10) }}
+
 // Read implements [Queue].
 func (q *File) Read(_ context.Context, after Cursor, n int) (events []Queued, more int, err error) {
 	last := after.number()
@@ -91,7 +94,9 @@ func (q *File) Read(_ context.Context, after Cursor, n int) (events []Queued, mo
 		return nil, 0, err
 	}
 	defer file.Close() //nolint:errcheck // it was only read
-	r := bufio.NewReaderSize(io.NewSectionReader(file, at.offset, size-at.offset), 64<<10)
+	r := readers.Get().(*bufio.Reader)
+	defer readers.Put(r)
+	r.Reset(io.NewSectionReader(file, at.offset, size-at.offset))
 	for len(events) < n {
 		text, err := r.ReadBytes('\n')
 		if errors.Is(err, io.EOF) {

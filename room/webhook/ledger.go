@@ -11,7 +11,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/weftsync/weft/internal/logfile"
+	"github.com/weftsync/weft/internal/storage/osfile"
 )
 
 // ledger is a file that records each endpoint's position and parked events. Every change appends a
@@ -21,7 +21,7 @@ type ledger struct {
 
 	mu            sync.Mutex
 	endpoints     map[string]*account
-	file          logfile.File
+	file          osfile.Log
 	compactedSize int64 // size after the last compaction
 }
 

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/weftsync/weft/internal/logfile"
+	"github.com/weftsync/weft/internal/storage/osfile"
 )
 
 // Spool carries the backlog of a [File] to the next process, which may have another folder. Weft's archive has one. A
@@ -50,7 +50,7 @@ func (q *File) notePath() string { return filepath.Join(q.dir, "spooled.json") }
 // writeNote ignores a failure, after which events may only arrive twice.
 func (q *File) writeNote(note spoolNote) {
 	text, _ := json.Marshal(note) // encoding a string and a number cannot fail
-	_ = logfile.Replace(q.notePath(), text)
+	_ = osfile.ReplaceLog(q.notePath(), text)
 }
 
 // Deposit copies the backlog to a spool, if there is any. Call it when nothing appends or delivers any more. The folder

@@ -16,8 +16,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/filestore"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
@@ -41,9 +42,8 @@ var ErrUnfit = objects.ErrUnfit
 
 // Archive holds rooms. It is safe for concurrent use.
 type Archive struct {
-	housed // lets Weft's own packages find the write-ahead log
-	withFiles
-
+	files   *filestore.Store
+	opened  format.LeaseRecord // as Open has read it
 	store   *rooms.Store
 	checker *checker
 
@@ -51,8 +51,6 @@ type Archive struct {
 	now       func() time.Time
 	thinning  chan struct{} // a semaphore of one, because thinning a room holds its document in memory
 }
-
-type withFiles = filestore.Holder
 
 var _ interface {
 	room.Storage
@@ -97,16 +95,20 @@ func Open(ctx context.Context, c Config) (*Archive, error) {
 	}
 	st.ID = rec.ID
 	a := &Archive{store: st, checker: newChecker(), retention: cmp.Or(c.Retention, DefaultRetention), now: time.Now, thinning: make(chan struct{}, 1)}
-	files := st.Files()
-	files.Retention = a.retention
-	a.withFiles = filestore.NewHolder(files)
-	a.housed = wal.NewHoused(func(token string) wal.StorageInfo { return a.walInfo(token, rec) })
+	a.opened, a.files = rec, st.Files()
+	a.files.Retention = a.retention
 	return a, nil
 }
 
-// HasSpace implements [driver.Spacious]. Only a folder knows its space.
+// Traits describes the storage to Weft's own packages.
+func (a *Archive) Traits() storage.Traits {
+	log := func() wal.StorageInfo { return a.walInfo("", a.opened) }
+	return storage.Traits{Self: a, Kind: storage.Shared, Loss: storage.Unnoticed, Files: a.files, Log: log} // only a [Single] marks rooms
+}
+
+// HasSpace reports whether there is space for more bytes. Only a folder knows its space.
 func (a *Archive) HasSpace(bytes int64) bool {
-	backend, knows := a.store.Backend.(driver.Spacious)
+	backend, knows := a.store.Backend.(interface{ HasSpace(bytes int64) bool })
 	return !knows || backend.HasSpace(bytes)
 }
 

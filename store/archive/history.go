@@ -6,7 +6,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/weftsync/weft/internal/cost"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/store/archive/internal/format"
@@ -201,7 +202,7 @@ func (a *Archive) locate(ctx context.Context, id string, head **format.Head, at 
 
 // Pin implements [history.Record].
 func (a *Archive) Pin(ctx context.Context, id, name string, at history.Moment, reserve func(bytes int) error) (history.Version, error) {
-	p := format.Pin{ID: format.NewVersionID(), Label: name}
+	p := format.Pin{ID: format.NewVersionID(), Label: name, Saved: meta.Clock(a.now())}
 	var doc *history.Snapshot
 	var erased int64
 	err := objects.Retry(func() error {

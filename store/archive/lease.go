@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/lease"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/archivetest"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/backup"
 	"github.com/weftsync/weft/store/archive/internal/format"

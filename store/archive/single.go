@@ -13,9 +13,8 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/internal/wal"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/store/archive/internal/lease"
@@ -34,9 +33,11 @@ type SingleConfig struct {
 	// OnFenced, if set, is called once if another node or a cluster has taken the archive over. The node
 	// should stop, since it can no longer load or save.
 	OnFenced func(error)
-	// Spelling is set by weft.Open, so that messages name its fields. Otherwise they name flags.
-	Spelling setting.Spelling
+
+	given
 }
+
+type given = driver.Given
 
 // Errors of a [Single].
 var (
@@ -52,9 +53,6 @@ var (
 // from an earlier incarnation may lack changes that clients have seen, so such a room resumes its timestamps from the
 // clock; see [meta.Forgotten].
 type Single struct {
-	housed // lets Weft's own packages find the write-ahead log
-	withFiles
-
 	archive     *Archive
 	holder      *leaseholder
 	incarnation string
@@ -71,10 +69,16 @@ type Single struct {
 	failures   map[string]bool // rooms whose last save has failed
 }
 
-var _ interface {
-	room.Archive
-	driver.Purger
-} = (*Single)(nil)
+var _ room.Archive = (*Single)(nil)
+
+// Traits describes the storage to Weft's own packages.
+func (s *Single) Traits() storage.Traits {
+	traits := storage.Traits{Self: s, Kind: storage.Held, Loss: storage.Marked}
+	if s.archive != nil { // a config with the zero value gets an error, not a panic
+		traits.Files, traits.Log = s.archive.files, s.holder.walInfo
+	}
+	return traits
+}
 
 // Single takes the archive over for one node. A single node that holds it is asked to hand over, and
 // is fenced if it does not answer for four seconds. The error wraps [ErrUnfit] if a cluster uses the
@@ -88,10 +92,8 @@ func (a *Archive) Single(ctx context.Context, c SingleConfig) (*Single, error) {
 		return nil, err
 	}
 	s := &Single{archive: a, storing: flow.NewSemaphore(1), writers: map[string]func(context.Context, Update) error{}, failures: map[string]bool{}}
-	s.withFiles = a.withFiles
-	s.housed = wal.NewHoused(func(string) wal.StorageInfo { return s.holder.walInfo() })
 	config := lease.Config{
-		Claim: writebehind.Claim{Node: c.Name, Spelling: c.Spelling}, Yield: c.Yield, OnHandover: c.OnAsked, OnFenced: c.OnFenced, OnRollback: s.notifyRollback,
+		Claim: writebehind.Claim{Node: c.Name, Spelling: driver.SpellingOf(c.given)}, Yield: c.Yield, OnHandover: c.OnAsked, OnFenced: c.OnFenced, OnRollback: s.notifyRollback,
 		RewriteMetadata: func(ctx context.Context) error { return s.storeMetadata(ctx, nil) },
 	}
 	var err error
@@ -216,10 +218,10 @@ func (s *Single) write(ctx context.Context, id string, u Update, write func(cont
 	return err
 }
 
-// HasSpace implements [driver.Spacious].
+// HasSpace reports whether there is space for more bytes.
 func (s *Single) HasSpace(bytes int64) bool { return s.archive.HasSpace(bytes) }
 
-// Purge implements [driver.Purger].
+// Purge removes the earlier copies of an erased room.
 func (s *Single) Purge(ctx context.Context, id string) error { return s.archive.Sweep(ctx, id) }
 
 // Salvage is [Archive.Salvage].

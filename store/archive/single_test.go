@@ -82,6 +82,11 @@ func TestManagerOnASingleIsAHost(t *testing.T) {
 	})
 }
 
+func TestEvictedRoomIsDescribedAsBefore(t *testing.T) {
+	m := startOneNode(t, NewSite(t), room.Config{}).Manager
+	hosttest.RunIdle(t, []room.Host{m}, hosttest.Evicting(t, m))
+}
+
 func TestSingleResumesAfterACleanStop(t *testing.T) {
 	b := NewSite(t)
 	n := startOneNode(t, b, room.Config{})

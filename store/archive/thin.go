@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
 )

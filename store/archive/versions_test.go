@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
@@ -48,6 +49,16 @@ func TestVersionsOutliveTheOwnersWrites(t *testing.T) {
 	o.Edit("d").Write()
 	Equals(t, "versions", len(outline(s).Versions), 1)
 	s.WantIntact()
+}
+
+func TestVersionHasTheTimeAtWhichItWasSaved(t *testing.T) {
+	s := NewSite(t)
+	s.Owner("r", nil).Edit("a").Write()
+	later := time.Now().Add(time.Hour).Truncate(time.Second).UTC()
+	s.SetClock(func() time.Time { return later })
+	v := s.SaveVersion("idle", history.Moment{})
+	Equals(t, "saved at", outline(s).Versions[0].SavedAt, later)
+	Equals(t, "the last change is earlier", v.Time.Before(later), true)
 }
 
 func TestPinIsStoredOnce(t *testing.T) {

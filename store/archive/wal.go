@@ -5,14 +5,10 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 )
-
-// housed is embedded so that Weft's commands can read the write-ahead log of an Archive, and a [room.Manager] can write
-// that of a Single.
-type housed = wal.Housed
 
 func (h *leaseholder) walInfo() wal.StorageInfo {
 	rec, _ := h.lease.State()
@@ -24,7 +20,7 @@ func (h *leaseholder) walInfo() wal.StorageInfo {
 // walInfo describes the log of the node that wrote the record last.
 func (a *Archive) walInfo(token string, last format.LeaseRecord) wal.StorageInfo {
 	return wal.StorageInfo{
-		Segments: wal.StorageInfoWithToken(a.store.Backend, token).Segments, ID: a.ID(), Location: a.store.Location,
+		Segments: wal.SegmentsOf(a.store.Backend, token), ID: a.ID(), Location: a.store.Location,
 		Place: last.Log, Unsettled: !last.Settled(),
 		Preview: func(ctx context.Context, tails *wal.Tails, id string) (any, error) {
 			view, _, err := a.preview(ctx, tails, id)

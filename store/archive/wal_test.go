@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
@@ -44,7 +45,7 @@ func TestRoomIsArchivedEarlyWhenItsChangesFillTheMemory(t *testing.T) {
 	const limit = 16 << 20
 	const edit = 8 << 10
 	site := fixture.NewSite(t)
-	n := startOneNode(t, site, room.Config{Budget: budget.New(limit)})
+	n := startOneNode(t, site, driver.Within(driver.NewEnv("", budget.New(limit)), room.Config{}))
 	first := n.add("r", "a")
 	for i := range limit / 4 / edit {
 		n.send("r", "documentPatches", fmt.Sprintf(`{"a":{"text":"%d %s"}}`, i, strings.Repeat("x", edit)))

@@ -67,7 +67,7 @@ func (p *pages) save(ctx context.Context, id string, old *pagedRoom, s *room.Sna
 		return err
 	}
 	r := &pagedRoom{timestamp: s.Timestamp(), pages: append([][]byte(nil), old.pages...)}
-	for i, page := range s.Pages(-1) {
+	for i, page := range s.Slabs(-1) {
 		for i >= len(r.pages) {
 			r.pages = append(r.pages, nil)
 		}
@@ -191,7 +191,7 @@ func (b *broken) Save(ctx context.Context, id string, s *room.Snapshot) error {
 		}
 		return err
 	case "saves part by part":
-		for i := range s.Pages(-1) {
+		for i := range s.Slabs(-1) {
 			b.mu.Lock()
 			r := b.rooms[id]
 			b.mu.Unlock()
@@ -199,7 +199,7 @@ func (b *broken) Save(ctx context.Context, id string, s *room.Snapshot) error {
 				break
 			}
 			text := []byte(nil)
-			for j, page := range s.Pages(-1) {
+			for j, page := range s.Slabs(-1) {
 				if j == i {
 					text = page.AppendJSON(nil)
 				}

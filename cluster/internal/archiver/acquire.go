@@ -9,7 +9,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 )
 
 // Acquire acquires a node's lease on a store, which allows it to write. leads says whether the node does the work

@@ -64,7 +64,7 @@ func (a *Archiver) Run(ctx context.Context, leads func() bool) {
 			a.env.Outages.Failed("cannot determine whether rooms may leave Redis", err)
 		}
 		if check := a.config.Store.DueCheck(); check != nil {
-			a.env.Tasks.Go(func() { driver.Check(ctx, check, a.config.Budget, a.config.MaxDocumentBytes) })
+			a.env.Tasks.Go(func() { driver.Check(ctx, check, a.env.Memory, a.config.MaxDocumentBytes) })
 		}
 		if !flow.Every(ctx, format.CheckInterval, nil) {
 			return

@@ -14,7 +14,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/text/setting"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/archivetest"
 )
@@ -24,9 +25,9 @@ func (s *testBackends) lease() {
 	s.redis.ZAdd(s.ctx, keys.Leases(), redis.Z{Member: "b.1", Score: 1e15})
 }
 
-func (s *testBackends) admits(storage room.Storage) bool {
+func (s *testBackends) admits(kept room.Storage) bool {
 	env, _ := s.env("b")
-	err := archiver.Admit(s.ctx, env, archiver.StoreOf(storage, slog.Default()))
+	err := archiver.Admit(s.ctx, env, archiver.StoreOf(storage.Describe(kept), slog.Default()))
 	if !errors.Is(err, redishealth.ErrUnfit) {
 		s.check(err)
 	}
@@ -44,7 +45,7 @@ func TestRoomsGoColdOnlyOnceAllNodesHaveTheArchive(t *testing.T) {
 			s.Error("nodes without the archive are shut out while such a node runs")
 		}
 		b, _ := s.env("b")
-		s.check(archiver.Announce(s.ctx, b, archiver.StoreOf(s.storage, slog.Default())))
+		s.check(archiver.Announce(s.ctx, b, archiver.StoreOf(storage.Describe(s.storage), slog.Default())))
 		pass(coldAfter)
 		s.wantInRedis("r", false)
 		if s.admits(nil) {
@@ -74,7 +75,7 @@ func TestWarmingAdmitsEveryNode(t *testing.T) {
 func TestAnArchiveWithRoomsWaitsForNodesWithoutIt(t *testing.T) {
 	virtual(t, func(s *testBackends) {
 		foreign := func() (bool, error) {
-			return archiver.HasForeignRooms(s.ctx, s.redis, keys, archiver.StoreOf(s.storage, slog.Default()), setting.Spelling{})
+			return archiver.HasForeignRooms(s.ctx, s.redis, keys, archiver.StoreOf(storage.Describe(s.storage), slog.Default()), setting.Spelling{})
 		}
 		if must(foreign()) {
 			s.Error("an empty archive is foreign")
@@ -129,11 +130,11 @@ func TestALostArchiveIsReplacedOnlyByAnEmptyArchive(t *testing.T) {
 		s.wantInRedis("r", true)
 		reader.kill()
 
-		if err := archiver.Replace(s.ctx, s.redis, keys, archiver.StoreOf(s.direct, slog.Default())); !errors.Is(err, redishealth.ErrUnfit) {
+		if err := archiver.Replace(s.ctx, s.redis, keys, archiver.StoreOf(storage.Describe(s.direct), slog.Default())); !errors.Is(err, redishealth.ErrUnfit) {
 			s.Errorf("an archive with rooms: %v", err)
 		}
 		s.direct = s.newArchive(new(archivetest.Memory))
-		s.check(archiver.Replace(s.ctx, s.redis, keys, archiver.StoreOf(s.direct, slog.Default())))
+		s.check(archiver.Replace(s.ctx, s.redis, keys, archiver.StoreOf(storage.Describe(s.direct), slog.Default())))
 		if s.admits(s.storage) || !s.admits(s.direct) {
 			s.Error("the cluster still has the lost archive")
 		}

@@ -14,20 +14,15 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 )
 
-// IsAppStorage reports whether a store is an application's storage.
-func IsAppStorage(s Store) bool {
-	_, is := s.(*appStorage)
-	return is
-}
-
 // appStorage is a storage that cannot compare and swap. It keeps only documents.
 type appStorage struct {
-	storage room.Storage
+	storage *storage.Description
 	log     *slog.Logger
 
 	mu   sync.Mutex
@@ -35,6 +30,7 @@ type appStorage struct {
 }
 
 func (*appStorage) ID() string                                                  { return "storage" }
+func (p *appStorage) isApp() bool                                               { return p.storage.Kind != storage.Unreadable }
 func (*appStorage) Confirm(context.Context) error                               { return nil }
 func (*appStorage) Close(context.Context, bool) error                           { return nil }
 func (*appStorage) Rollbacks() (none writebehind.Rollbacks)                     { return none }
@@ -80,8 +76,8 @@ func (p *appStorage) call(ctx context.Context, id string, do func() error) (err 
 }
 
 func (p *appStorage) Fetch(ctx context.Context, id string, reserve func(int) error) (r *archive.Room, err error) {
-	if sizer, ok := p.storage.(room.Sizer); ok && reserve != nil {
-		if err := reserve(int(sizer.StoredSize(id))); err != nil {
+	if sizeOf := p.storage.StoredSize; sizeOf != nil && reserve != nil {
+		if err := reserve(int(sizeOf(id))); err != nil {
 			return nil, err
 		}
 	}
@@ -120,11 +116,7 @@ func (p *appStorage) Summaries(ctx context.Context, ids []string) (map[string]ar
 }
 
 func (p *appStorage) IDs(ctx context.Context, o room.ListOptions) (ids []string, err error) {
-	lister, ok := p.storage.(room.Lister)
-	if !ok {
-		return nil, room.ErrNotListed
-	}
-	list, err := lister.ListRooms(ctx, o.Prefix, o.After, o.Limit)
+	list, err := p.storage.ListRooms(ctx, o.Prefix, o.After, o.Limit)
 	for _, r := range list {
 		ids = append(ids, r.ID)
 	}

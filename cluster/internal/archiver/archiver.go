@@ -11,7 +11,6 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
@@ -24,7 +23,6 @@ type Config struct {
 	// MaxWrites limits the concurrent writes. 0 selects 64.
 	MaxWrites        int
 	Checkpoints      *checkpoint.Store
-	Budget           *budget.Budget
 	MaxDocumentBytes int
 	Counts           *Counts
 	// Written returns the format version that this node writes.
@@ -81,7 +79,7 @@ func New(env *nodeenv.Env, c Config) *Archiver {
 }
 
 // UsesAppStorage reports whether the archive is an application's storage. a may be nil.
-func (a *Archiver) UsesAppStorage() bool { return a != nil && IsAppStorage(a.config.Store) }
+func (a *Archiver) UsesAppStorage() bool { return a != nil && a.config.Store.isApp() }
 
 // Status describes the work that is left.
 func (a *Archiver) Status() room.ArchiveStatus {

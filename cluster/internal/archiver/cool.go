@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 )
 
 // cooler walks through a partition's rooms and removes the unused ones from Redis.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 )
 
 // Two kinds of idle room go cold before ColdAfter. While Redis is short of memory, that is any room, the oldest first. And a

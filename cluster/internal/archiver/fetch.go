@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weftsync/weft/internal/cost"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/store/archive"
 )
 

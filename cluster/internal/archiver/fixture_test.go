@@ -27,8 +27,9 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/internal/wire"
-	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/store/archive"
@@ -195,7 +196,7 @@ type node struct {
 // start starts a node, which takes the partition from its owner.
 func (s *testBackends) start(name string, changes ...func(*archiver.Config)) *node {
 	env, cancel := s.env(name)
-	n, store, leads := &node{testBackends: s, env: env}, archiver.StoreOf(s.storage, slog.Default()), func() bool { return true }
+	n, store, leads := &node{testBackends: s, env: env}, archiver.StoreOf(storage.Describe(s.storage), slog.Default()), func() bool { return true }
 	config := archiver.Config{
 		Store: store, Lease: must(archiver.Acquire(s.ctx, store, s.redis, keys, writebehind.Claim{Node: name}, leads)), Interval: interval, ColdAfter: coldAfter,
 		Checkpoints: s.checkpoints, Counts: new(archiver.Counts), Written: func() int { return format.Newest },

@@ -26,12 +26,6 @@ func (a unreadable) IDs(context.Context, room.ListOptions) ([]string, error)    
 func (a unreadable) Memos(context.Context) (map[string]string, error)           { return nil, a.Why }
 func (a unreadable) UpdateMemos(context.Context, func(map[string]string)) error { return a.Why }
 
-// IsUnreadable reports whether a store stands in for an archive that cannot be read.
-func IsUnreadable(s Store) bool {
-	_, is := s.(unreadable)
-	return is
-}
-
 // Used reports whether any node has owned a partition in this Redis.
 func Used(ctx context.Context, client redis.Cmdable, k schema.Keys) (bool, error) {
 	partitions, err := used(ctx, client, k)

@@ -18,7 +18,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/room"
 )
 
@@ -220,7 +220,7 @@ func (p *Partition) trackLocked(name string) *tracked {
 		// Jitter makes the first write earlier, which spreads out rooms that were opened together.
 		r = &tracked{write: p.config.Lease.Writer(name), delay: p.delay() - rand.N(p.config.Interval/2+1)}
 		r.Changes.Node, p.rooms[name] = &p.bufferedBytes, r
-		r.Changes.MemoryLimit = p.config.Budget.Limit()
+		r.Changes.MemoryLimit = p.env.Memory.Limit()
 	}
 	return r
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/internal/transient"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/storage/transient"
+	"github.com/weftsync/weft/internal/storage/writebehind"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/room"
 )
 

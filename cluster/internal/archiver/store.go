@@ -5,7 +5,8 @@ import (
 	"log/slog"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -21,6 +22,7 @@ type Store interface {
 	DueCheck() func(ctx context.Context, reserve func(bytes int) error)
 	Checks() (checks, mismatches int64)
 	acquire(ctx context.Context, c writebehind.Claim) (Lease, error)
+	isApp() bool
 }
 
 // Lease is a node's right to write to a [Store]; see [archive.Archive.Hold].
@@ -35,19 +37,23 @@ type Lease interface {
 type writer = func(context.Context, archive.Update) error
 
 // StoreOf returns the store for a storage, or nil if there is none.
-func StoreOf(s room.Storage, log *slog.Logger) Store {
-	switch s := s.(type) {
-	case nil:
+func StoreOf(d *storage.Description, log *slog.Logger) Store {
+	app := &appStorage{storage: d, log: log, busy: map[string]chan struct{}{}}
+	switch d.Kind {
+	case storage.None:
 		return nil
-	case *archive.Archive:
-		return fenced{s}
-	case driver.UnreadableArchive:
-		return unreadable{&appStorage{storage: s, log: log, busy: map[string]chan struct{}{}}, s}
+	case storage.Shared:
+		return fenced{storage.As[*archive.Archive](d)}
+	case storage.Unreadable:
+		return unreadable{app, storage.As[driver.UnreadableArchive](d)}
+	default:
+		return app
 	}
-	return &appStorage{storage: s, log: log, busy: map[string]chan struct{}{}}
 }
 
 type fenced struct{ *archive.Archive }
+
+func (fenced) isApp() bool { return false }
 
 func (f fenced) acquire(ctx context.Context, c writebehind.Claim) (Lease, error) {
 	return f.Hold(ctx, c)

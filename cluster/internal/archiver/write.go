@@ -11,9 +11,9 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -100,26 +100,19 @@ type state struct {
 	snapshot *room.Snapshot
 	applied  replog.ID
 	stored   *checkpoint.Stored // nil if it was not read from Redis, or there is none
-	claim    *budget.Claim
-	release  func() // of [budget.Budget.Yield]
+	grant    *budget.Grant
 }
 
 // free returns the memory of the checkpoint.
-func (s *state) free() {
-	s.claim.Free()
-	s.release()
-}
+func (s *state) free() { s.grant.Release() }
 
 // read reads a room's checkpoint. The caller must free the state, even after an error.
 func (p *Partition) read(ctx context.Context, name string) (*state, error) {
-	s := &state{snapshot: new(room.Snapshot), claim: p.config.Budget.Claim(budget.Loading).For(name), release: func() {}}
-	c, stored, err := p.config.Checkpoints.LoadAfter(ctx, p.number, name, func(bytes int) error {
+	s := &state{snapshot: new(room.Snapshot)}
+	c, stored, err := p.config.Checkpoints.LoadAfter(ctx, p.number, name, func(bytes int) (err error) {
 		s.free()
-		size := budget.LoadedSize(bytes, p.config.MaxDocumentBytes)
-		if s.release = p.config.Budget.Yield(ctx, size); !s.claim.Grow(ctx.Done(), size) {
-			return ctx.Err()
-		}
-		return nil
+		s.grant, err = p.env.Memory.Acquire(ctx, budget.Ask{Class: budget.Yields, For: budget.Loading, Bytes: budget.LoadedSize(bytes, p.config.MaxDocumentBytes), Key: name})
+		return err
 	})
 	if err != nil || c == nil {
 		return s, err

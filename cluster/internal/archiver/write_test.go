@@ -15,7 +15,8 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/writebehind"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -358,7 +359,7 @@ func TestOnlyNodesOfTheSameRedisShareTheArchive(t *testing.T) {
 		s.start("b")
 		other := keys
 		other.Prefix = "staging:"
-		if _, err := archiver.Acquire(s.ctx, archiver.StoreOf(s.direct, slog.Default()), s.redis, other, writebehind.Claim{Node: "c"}, nil); !errors.Is(err, archive.ErrUnfit) {
+		if _, err := archiver.Acquire(s.ctx, archiver.StoreOf(storage.Describe(s.direct), slog.Default()), s.redis, other, writebehind.Claim{Node: "c"}, nil); !errors.Is(err, archive.ErrUnfit) {
 			s.Errorf("another cluster: %v", err)
 		}
 		const forever = -1

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/varint"
+	"github.com/weftsync/weft/internal/wire/varint"
 	"github.com/weftsync/weft/room"
 )
 
@@ -107,62 +107,62 @@ func decodeOrder(text []byte) (ids []string, ok bool) {
 	return ids, r.Err == nil
 }
 
-// pageParser reads pages, which old checkpoints have as JSON; see [document.PageParser].
-type pageParser interface {
-	Parse(page []byte) error
-	Snapshot(timestamp int64, forgotten ...meta.Forgotten) (s *room.Snapshot, samePages bool)
+// slabParser reads slabs, which old checkpoints have as JSON; see [document.SlabParser].
+type slabParser interface {
+	Parse(slab []byte) error
+	Snapshot(timestamp int64, forgotten ...meta.Forgotten) (s *room.Snapshot, sameSlabs bool)
 }
 
-func newPageParser(pages, version int) pageParser {
+func newSlabParser(slabs, version int) slabParser {
 	if version < format.Packed {
-		return new(document.PageParser)
+		return new(document.SlabParser)
 	}
-	return document.NewPageDecoder(pages)
+	return document.NewSlabDecoder(slabs)
 }
 
-// storedPage is one page of a checkpoint.
-type storedPage struct {
+// storedSlab is one slab of a checkpoint.
+type storedSlab struct {
 	version string
 	parts   int // fields in Redis
 }
 
 const (
-	// directoryLen is the number of pages that one field of the checkpoint describes.
+	// directoryLen is the number of slabs that one field of the checkpoint describes.
 	directoryLen = 64
-	// maxParts exceeds the number of parts in the largest page.
+	// maxParts exceeds the number of parts in the largest slab.
 	maxParts = 1 << 17
 )
 
-// encodeDirectory run-length encodes up to directoryLen pages. Pages written by the same save tend
+// encodeDirectory run-length encodes up to directoryLen slabs. Slabs written by the same save tend
 // to form runs.
-func encodeDirectory(pages []storedPage) (b []byte) {
-	for len(pages) > 0 {
+func encodeDirectory(slabs []storedSlab) (b []byte) {
+	for len(slabs) > 0 {
 		n := 1
-		for n < len(pages) && pages[n] == pages[0] {
+		for n < len(slabs) && slabs[n] == slabs[0] {
 			n++
 		}
 		b = binary.AppendUvarint(b, uint64(n))
-		b = binary.AppendUvarint(b, uint64(pages[0].parts))
-		b = appendText(b, pages[0].version)
-		pages = pages[n:]
+		b = binary.AppendUvarint(b, uint64(slabs[0].parts))
+		b = appendText(b, slabs[0].version)
+		slabs = slabs[n:]
 	}
 	return b
 }
 
-// decodeDirectory reverses encodeDirectory for n pages; ok is false if text is malformed.
-func decodeDirectory(text string, n int) (pages []storedPage, ok bool) {
+// decodeDirectory reverses encodeDirectory for n slabs; ok is false if text is malformed.
+func decodeDirectory(text string, n int) (slabs []storedSlab, ok bool) {
 	r := varint.NewReader([]byte(text))
 	for len(r.Data) > 0 {
 		run, parts := r.Uint(), r.Uint()
-		p := storedPage{version: string(r.Text()), parts: int(parts)}
-		if r.Err != nil || run == 0 || run > uint64(n-len(pages)) || parts == 0 || parts > maxParts {
+		p := storedSlab{version: string(r.Text()), parts: int(parts)}
+		if r.Err != nil || run == 0 || run > uint64(n-len(slabs)) || parts == 0 || parts > maxParts {
 			return nil, false
 		}
 		for range run {
-			pages = append(pages, p)
+			slabs = append(slabs, p)
 		}
 	}
-	return pages, r.Err == nil && len(pages) == n
+	return slabs, r.Err == nil && len(slabs) == n
 }
 
 func encodeForgotten(list []meta.Forgotten) (b []byte) {

@@ -93,23 +93,23 @@ func TestOrderCodec(t *testing.T) {
 }
 
 func TestDirectoryCodec(t *testing.T) {
-	long := make([]storedPage, directoryLen)
+	long := make([]storedSlab, directoryLen)
 	for i := range long {
-		long[i] = storedPage{"one", 1}
+		long[i] = storedSlab{"one", 1}
 	}
-	all := [][]storedPage{nil, {{"", 1}}, {{"a", 1}, {"a", 1}, {"b", 1}, {"b", maxParts}, {"a", 1}}, long}
-	for _, pages := range all {
-		text := string(encodeDirectory(pages))
-		got, ok := decodeDirectory(text, len(pages))
-		if !ok || !slices.Equal(got, pages) {
-			t.Errorf("got %v, %v, want %v", got, ok, pages)
+	all := [][]storedSlab{nil, {{"", 1}}, {{"a", 1}, {"a", 1}, {"b", 1}, {"b", maxParts}, {"a", 1}}, long}
+	for _, slabs := range all {
+		text := string(encodeDirectory(slabs))
+		got, ok := decodeDirectory(text, len(slabs))
+		if !ok || !slices.Equal(got, slabs) {
+			t.Errorf("got %v, %v, want %v", got, ok, slabs)
 		}
-		if _, ok := decodeDirectory(text, len(pages)+1); ok {
-			t.Errorf("%q was accepted with one extra page", text)
+		if _, ok := decodeDirectory(text, len(slabs)+1); ok {
+			t.Errorf("%q was accepted with one extra slab", text)
 		}
 		for n := range len(text) {
-			if _, ok := decodeDirectory(text[:n], len(pages)); ok {
-				t.Errorf("%q was accepted as %d pages", text[:n], len(pages))
+			if _, ok := decodeDirectory(text[:n], len(slabs)); ok {
+				t.Errorf("%q was accepted as %d slabs", text[:n], len(slabs))
 			}
 		}
 	}
@@ -117,8 +117,8 @@ func TestDirectoryCodec(t *testing.T) {
 		t.Errorf("%d bytes for what one save has written", n)
 	}
 	for _, text := range []string{"\x00\x01\x01v", "\x01\x00\x01v", "\x01\xff\xff\xff\xff\x0f\x01v", "\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x01\x01v"} {
-		if pages, ok := decodeDirectory(text, directoryLen); ok {
-			t.Errorf("%q was decoded as %v", text, pages)
+		if slabs, ok := decodeDirectory(text, directoryLen); ok {
+			t.Errorf("%q was decoded as %v", text, slabs)
 		}
 	}
 }

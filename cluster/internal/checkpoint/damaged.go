@@ -11,8 +11,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/cluster/internal/roomkey"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 

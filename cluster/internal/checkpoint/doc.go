@@ -1,5 +1,5 @@
 // Package checkpoint stores a cluster's rooms in Redis, each as a paged document and its sessions.
-// A save writes only the pages that changed. See [Store].
+// A save writes only the slabs that changed. See [Store].
 //
 // Every write by a partition's owner, here and in package cluster, goes through a [Fence]. The
 // write is refused if another node now owns the partition, or if Redis has lost the owner's earlier
@@ -22,7 +22,7 @@
 //
 // # Large rooms
 //
-// A page is stored in parts of at most 16 KiB, and no Redis call reads more than about 1 MiB or writes more
+// A slab is stored in parts of at most 16 KiB, and no Redis call reads more than about 1 MiB or writes more
 // than 64 KiB. Large saves take turns with the uploads of large messages. This keeps a room or a single value
 // of many megabytes from blocking other rooms or making a lease lapse.
 package checkpoint

@@ -18,7 +18,7 @@ import (
 var errDisconnected = errors.New("the connection is cut")
 
 // A process that ends before the last call of a save leaves the old checkpoint,
-// and pages that the next save removes.
+// and slabs that the next save removes.
 func testStoreCrashBeforeCompletion(x *storeTest) {
 	text := `"` + strings.Repeat("long ", 20) + `"`
 	for name, nextOwner := range map[string]bool{"same owner": false, "next owner": true} {
@@ -42,7 +42,7 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 		x.spy.set(nil)
 		x.wantCheckpoint(name, old)
 		if kept := x.fieldsKept(name); n < 2 || kept <= 1250 {
-			x.Fatalf("%d calls succeeded and Redis has %d pages, want a crash in mid-save", n, kept)
+			x.Fatalf("%d calls succeeded and Redis has %d slabs, want a crash in mid-save", n, kept)
 		}
 		if nextOwner {
 			x.claim(x.fence.Epoch+1, "n.2")
@@ -50,7 +50,7 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 			c, last = x.load(name)
 			s.State = engine.RestoreState(c.Snapshot, c.Sessions, room.Limits{})
 		}
-		// Only one page changes, so the others are not rewritten under the same name.
+		// Only one slab changes, so the others are not rewritten under the same name.
 		s.patch(`{"key3/Shape":{"x":-1}}`)
 		x.save(name, s.checkpoint(), last)
 		x.want(name, s.checkpoint())
@@ -130,7 +130,7 @@ func testStoreUnknownOutcome(x *storeTest) {
 				x.Fatal(err)
 			}
 			x.spy.set(nil)
-			x.wantCheckpoint(name, s.checkpoint()) // with pages that the next save removes
+			x.wantCheckpoint(name, s.checkpoint()) // with slabs that the next save removes
 			s.patch(`{"key3/Shape":{"x":-1}}`)
 			s.join("new"+strconv.Itoa(s.applied), "client", nil)
 			x.save(name, s.checkpoint(), last)

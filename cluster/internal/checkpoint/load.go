@@ -12,16 +12,16 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/roomkey"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/internal/roomkey"
+	"github.com/weftsync/weft/internal/memory/pieces"
 	"github.com/weftsync/weft/room"
 )
 
 const (
-	// maxInlineFields is the most page fields that are read in the same call as the metadata.
+	// maxInlineFields is the most slab fields that are read in the same call as the metadata.
 	maxInlineFields = readBytes / partBytes
 	// mediumRoomBytes is the most that is read in one further call. It covers an ordinary board: on a node that is short of
 	// CPU, each reply is delayed for longer than the whole board takes to parse.
@@ -45,7 +45,7 @@ func (r *Store) Load(ctx context.Context, partition int, roomID string) (*Checkp
 }
 
 // LoadAfter is like Load, but calls reserve with the document's stored size before each attempt to
-// read many pages. reserve may be nil. It may block without delaying other loads.
+// read many slabs. reserve may be nil. It may block without delaying other loads.
 func (r *Store) LoadAfter(ctx context.Context, partition int, roomID string, reserve func(stored int) error) (*Checkpoint, *Stored, error) {
 	err := errReplaced
 	missing := ""
@@ -68,10 +68,10 @@ func (r *Store) LoadAfter(ctx context.Context, partition int, roomID string, res
 		if !errors.Is(err, errReplaced) {
 			break
 		}
-		// A checkpoint's pages are removed when the next replaces it.
+		// A checkpoint's slabs are removed when the next replaces it.
 		id := l.meta["id"]
 		if id == missing {
-			err = corruptError("a page of the document is missing")
+			err = corruptError("a slab of the document is missing")
 			break
 		}
 		missing = id
@@ -92,9 +92,9 @@ type roomLoad struct {
 	*Store
 	room           string
 	reserve        func(stored int) error
-	key            string // of the pages
+	key            string // of the slabs
 	meta, sessions map[string]string
-	inlinePages    map[string]string // all pages, if there are few
+	inlineSlabs    map[string]string // all slabs, if there are few
 }
 
 // read returns nil if there is no such room.
@@ -115,7 +115,7 @@ func (r *Store) read(ctx context.Context, partition int, roomID string) (*roomLo
 	if len(reply) != 4 {
 		return nil, fmt.Errorf("the script replied with %d parts", len(reply))
 	}
-	for i, m := range []*map[string]string{&l.meta, &l.sessions, &l.inlinePages} {
+	for i, m := range []*map[string]string{&l.meta, &l.sessions, &l.inlineSlabs} {
 		list, _ := reply[i].([]any)
 		*m = make(map[string]string, len(list)/2)
 		for pair := range slices.Chunk(list, 2) {
@@ -130,7 +130,7 @@ func (r *Store) read(ctx context.Context, partition int, roomID string) (*roomLo
 	if len(l.meta) > 0 {
 		return l, nil
 	}
-	if pageFields, _ := reply[3].(int64); pageFields == 0 || !r.isListed(ctx, partition, roomID) {
+	if slabFields, _ := reply[3].(int64); slabFields == 0 || !r.isListed(ctx, partition, roomID) {
 		return nil, nil
 	}
 	found, err := r.client.Exists(ctx, keys[0]).Result()
@@ -140,11 +140,11 @@ func (r *Store) read(ctx context.Context, partition int, roomID string) (*roomLo
 	if found > 0 { // the room's first save has finished since the script ran
 		return nil, errReplaced
 	}
-	return nil, corruptError("it has pages, but the key that describes them is missing")
+	return nil, corruptError("it has slabs, but the key that describes them is missing")
 }
 
 // isListed reports whether a save has committed a checkpoint of the room that nothing has removed since. Without that,
-// pages are the leftovers of a first save that did not finish.
+// slabs are the leftovers of a first save that did not finish.
 func (r *Store) isListed(ctx context.Context, partition int, roomID string) bool {
 	for version := format.Oldest + 1; version <= format.Newest; version++ {
 		if r.client.SIsMember(ctx, r.keys.Version(partition, version), roomID).Val() {
@@ -174,7 +174,7 @@ func (l *roomLoad) readKeyByKey(ctx context.Context, meta, sessions string) (*ro
 	return l, nil
 }
 
-// checkpoint reads the remaining pages. It returns errReplaced if one is missing.
+// checkpoint reads the remaining slabs. It returns errReplaced if one is missing.
 func (l *roomLoad) checkpoint(ctx context.Context) (*Checkpoint, *Stored, error) {
 	version, err := format.Parse(l.meta["format"])
 	if err != nil {
@@ -189,7 +189,7 @@ func (l *roomLoad) checkpoint(ctx context.Context) (*Checkpoint, *Stored, error)
 	if err := l.readSessions(c, s); err != nil {
 		return nil, nil, err
 	}
-	if err := l.readPages(ctx, c, s); err != nil {
+	if err := l.readSlabs(ctx, c, s); err != nil {
 		return nil, nil, err
 	}
 	return c, s, nil
@@ -220,22 +220,22 @@ func (l *roomLoad) readSessions(c *Checkpoint, s *Stored) error {
 	return nil
 }
 
-func (l *roomLoad) readPages(ctx context.Context, c *Checkpoint, s *Stored) error {
+func (l *roomLoad) readSlabs(ctx context.Context, c *Checkpoint, s *Stored) error {
 	var err error
 	s.timestamp, err = strconv.ParseInt(l.meta["timestamp"], 10, 64)
 	if err != nil || s.timestamp < 0 || s.timestamp > maxTimestamp {
 		return corruptError("its timestamp is not a whole number")
 	}
-	if s.pages, err = pagesOf(l.meta); err != nil {
+	if s.slabs, err = slabsOf(l.meta); err != nil {
 		return err
 	}
 	var fields []string
-	for i, p := range s.pages {
+	for i, p := range s.slabs {
 		fields = slices.AppendSeq(fields, partFields(i, p))
 	}
 	s.fields = len(fields)
-	var parser pageParser
-	parse := func(page []byte) error { return parser.Parse(page) }
+	var parser slabParser
+	parse := func(slab []byte) error { return parser.Parse(slab) }
 	firstCall := maxInlineFields
 	if len(fields) > maxInlineFields {
 		slots := l.large
@@ -246,17 +246,17 @@ func (l *roomLoad) readPages(ctx context.Context, c *Checkpoint, s *Stored) erro
 			return err
 		}
 		defer slots.Release()
-		parse = func(page []byte) error {
-			job := flow.Work(l.room, len(page))
+		parse = func(slab []byte) error {
+			job := flow.Work(l.room, len(slab))
 			if err := l.cpu.Acquire(ctx, job); err != nil {
 				return err
 			}
 			defer l.cpu.Release(job)
-			return parser.Parse(page)
+			return parser.Parse(slab)
 		}
 	}
-	parser = newPageParser(len(s.pages), s.format) // it takes memory, which has only now been granted
-	var page []byte
+	parser = newSlabParser(len(s.slabs), s.format) // it takes memory, which has only now been granted
+	var slab []byte
 	at, parts, size, read := 0, 0, 0, 0
 	for rest, n := fields, firstCall; len(rest) > 0; {
 		n = min(n, len(rest))
@@ -265,15 +265,15 @@ func (l *roomLoad) readPages(ctx context.Context, c *Checkpoint, s *Stored) erro
 			return err
 		}
 		for _, text := range texts {
-			page = pieces.Append(page, text)
+			slab = pieces.Append(slab, text)
 			size += len(text)
-			if parts++; parts < s.pages[at].parts {
+			if parts++; parts < s.slabs[at].parts {
 				continue
 			}
-			if err := parse(page); err != nil {
-				return fmt.Errorf("page %d: %w", at, err)
+			if err := parse(slab); err != nil {
+				return fmt.Errorf("slab %d: %w", at, err)
 			}
-			page, at, parts = page[:0], at+1, 0
+			slab, at, parts = slab[:0], at+1, 0
 		}
 		rest = rest[n:]
 		read += n
@@ -283,8 +283,8 @@ func (l *roomLoad) readPages(ctx context.Context, c *Checkpoint, s *Stored) erro
 	if !ok {
 		return corruptError("its forgotten timestamp ranges")
 	}
-	var samePages bool
-	c.Snapshot, samePages = parser.Snapshot(s.timestamp, forgotten...)
+	var sameSlabs bool
+	c.Snapshot, sameSlabs = parser.Snapshot(s.timestamp, forgotten...)
 	written, ok := decodeWritten([]byte(l.meta["written"]))
 	if !ok {
 		return corruptError("its write times")
@@ -293,8 +293,8 @@ func (l *roomLoad) readPages(ctx context.Context, c *Checkpoint, s *Stored) erro
 	if c.Snapshot, err = l.withRecord(c.Snapshot); err != nil {
 		return err
 	}
-	if !samePages {
-		s.pages = nil
+	if !sameSlabs {
+		s.slabs = nil
 	}
 	return nil
 }
@@ -321,29 +321,29 @@ func (l *roomLoad) withRecord(s *room.Snapshot) (*room.Snapshot, error) {
 	return s.WithRecord(json.RawMessage(record))
 }
 
-// pagesOf reads which pages a checkpoint has.
-func pagesOf(meta map[string]string) ([]storedPage, error) {
+// slabsOf reads which slabs a checkpoint has.
+func slabsOf(meta map[string]string) ([]storedSlab, error) {
 	n, err := strconv.Atoi(meta["pages"])
 	if err != nil || n < 0 || n > len(meta)*directoryLen {
-		return nil, corruptError("its page count does not match its page versions")
+		return nil, corruptError("its slab count does not match its slab versions")
 	}
 	if directories := (n + directoryLen - 1) / directoryLen; meta["d"+strconv.Itoa(directories)] != "" {
-		return nil, corruptError(fmt.Sprintf("its page count is %d, but it has the versions of more pages", n))
+		return nil, corruptError(fmt.Sprintf("its slab count is %d, but it has the versions of more slabs", n))
 	}
-	pages := make([]storedPage, 0, n)
-	for i := 0; len(pages) < n; i++ {
-		some, ok := decodeDirectory(meta["d"+strconv.Itoa(i)], min(directoryLen, n-len(pages)))
+	slabs := make([]storedSlab, 0, n)
+	for i := 0; len(slabs) < n; i++ {
+		some, ok := decodeDirectory(meta["d"+strconv.Itoa(i)], min(directoryLen, n-len(slabs)))
 		if !ok {
-			return nil, corruptError(fmt.Sprintf("the versions of the pages from %d on", len(pages)))
+			return nil, corruptError(fmt.Sprintf("the versions of the slabs from %d on", len(slabs)))
 		}
-		pages = append(pages, some...)
+		slabs = append(slabs, some...)
 	}
-	return pages, nil
+	return slabs, nil
 }
 
 // texts returns the values of fields.
 func (l *roomLoad) texts(ctx context.Context, fields []string) ([]string, error) {
-	from := l.inlinePages
+	from := l.inlineSlabs
 	if len(from) == 0 {
 		values, err := l.client.HMGet(ctx, l.key, fields...).Result()
 		if err != nil {

@@ -10,9 +10,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/roomkey"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 
@@ -105,8 +105,8 @@ func testStoreConcurrentLoadsAndSaves(x *storeTest) {
 	x.want("r", s.checkpoint())
 }
 
-// A key with nothing to write still takes a slot in its page in memory, but not in Redis.
-func testStoreMovedPages(x *storeTest) {
+// A key with nothing to write still takes a slot in its slab in memory, but not in Redis.
+func testStoreMovedSlabs(x *storeTest) {
 	var state []string
 	for i := range 600 {
 		state = append(state, fmt.Sprintf(`"k%d":{"_exists":true,"x":1}`, i))
@@ -137,8 +137,8 @@ func testStoreBadData(x *storeTest) {
 	s.receive("writer", `{"type":"patch","ephemeralPatches":[{"secret":{"_exists":true}}]}`)
 	good := s.checkpoint()
 	const id = "bad\nroom"
-	meta, pages, sessions := x.key("r:"+id), x.key("d:"+id), x.key("s:"+id)
-	page := func() string { return "3@" + x.db.HGet(x.ctx, meta, "id").Val() }
+	meta, slabs, sessions := x.key("r:"+id), x.key("d:"+id), x.key("s:"+id)
+	slab := func() string { return "3@" + x.db.HGet(x.ctx, meta, "id").Val() }
 	for name, corrupt := range map[string]func() error{
 		"later format":               func() error { return x.db.HSet(x.ctx, meta, "format", format.Newest+1).Err() },
 		"no format":                  func() error { return x.db.HDel(x.ctx, meta, "format").Err() },
@@ -148,19 +148,19 @@ func testStoreBadData(x *storeTest) {
 		"a negative timestamp":       func() error { return x.db.HSet(x.ctx, meta, "timestamp", -1).Err() },
 		"a large timestamp":          func() error { return x.db.HSet(x.ctx, meta, "timestamp", uint64(1<<60)).Err() },
 		"non-numeric timestamp":      func() error { return x.db.HSet(x.ctx, meta, "timestamp", "now").Err() },
-		"no number of pages":         func() error { return x.db.HDel(x.ctx, meta, "pages").Err() },
-		"too many pages":             func() error { return x.db.HSet(x.ctx, meta, "pages", 1<<40).Err() },
-		"negative pages":             func() error { return x.db.HSet(x.ctx, meta, "pages", -1).Err() },
+		"no number of slabs":         func() error { return x.db.HDel(x.ctx, meta, "pages").Err() },
+		"too many slabs":             func() error { return x.db.HSet(x.ctx, meta, "pages", 1<<40).Err() },
+		"negative slabs":             func() error { return x.db.HSet(x.ctx, meta, "pages", -1).Err() },
 		"versions are missing":       func() error { return x.db.HDel(x.ctx, meta, "d3").Err() },
 		"too many versions":          func() error { return x.db.HSet(x.ctx, meta, "d3", "\x41\x01\x01v").Err() },
 		"too few versions":           func() error { return x.db.HSet(x.ctx, meta, "d3", "\x3f\x01\x01v").Err() },
-		"page without parts":         func() error { return x.db.HSet(x.ctx, meta, "d3", "\x40\x00\x01v").Err() },
+		"slab without parts":         func() error { return x.db.HSet(x.ctx, meta, "d3", "\x40\x00\x01v").Err() },
 		"a part is missing":          func() error { return x.db.HSet(x.ctx, meta, "d3", "\x40\x02\x01v").Err() },
-		"a page is missing":          func() error { return x.db.HDel(x.ctx, pages, page()).Err() },
-		"no page":                    func() error { return x.db.Del(x.ctx, pages).Err() },
-		"page not JSON":              func() error { return x.db.HSet(x.ctx, pages, page(), `{"state":{"secret`).Err() },
-		"a page is empty":            func() error { return x.db.HSet(x.ctx, pages, page(), ``).Err() },
-		"a page is a list":           func() error { return x.db.HSet(x.ctx, pages, page(), `["secret"]`).Err() },
+		"a slab is missing":          func() error { return x.db.HDel(x.ctx, slabs, slab()).Err() },
+		"no slab":                    func() error { return x.db.Del(x.ctx, slabs).Err() },
+		"slab not JSON":              func() error { return x.db.HSet(x.ctx, slabs, slab(), `{"state":{"secret`).Err() },
+		"a slab is empty":            func() error { return x.db.HSet(x.ctx, slabs, slab(), ``).Err() },
+		"a slab is a list":           func() error { return x.db.HSet(x.ctx, slabs, slab(), `["secret"]`).Err() },
 		"no order":                   func() error { return x.db.HDel(x.ctx, meta, "order").Err() },
 		"truncated order":            func() error { return x.db.HSet(x.ctx, meta, "order", "\x09x").Err() },
 		"order of other sessions":    func() error { return x.db.HSet(x.ctx, meta, "order", "\x01x").Err() },
@@ -168,15 +168,15 @@ func testStoreBadData(x *storeTest) {
 		"extra session":              func() error { return x.db.HSet(x.ctx, sessions, "x", "").Err() },
 		"invalid session":            func() error { return x.db.HSet(x.ctx, sessions, "writer", "\xff\xffsecret").Err() },
 		"string instead of hash":     func() error { return x.db.Set(x.ctx, meta, "secret", 0).Err() },
-		"string instead of pages":    func() error { return x.db.Set(x.ctx, pages, "secret", 0).Err() },
+		"string instead of slabs":    func() error { return x.db.Set(x.ctx, slabs, "secret", 0).Err() },
 		"string instead of sessions": func() error { return x.db.Set(x.ctx, sessions, "secret", 0).Err() },
 	} {
-		x.db.Del(x.ctx, meta, pages, sessions)
+		x.db.Del(x.ctx, meta, slabs, sessions)
 		last := x.save(id, good, nil)
 		if err := corrupt(); err != nil {
 			x.Fatalf("%s: %v", name, err)
 		}
-		before := x.db.HGetAll(x.ctx, pages).Val()
+		before := x.db.HGetAll(x.ctx, slabs).Val()
 		c, stored, err := x.store.Load(x.ctx, 7, id)
 		if !errors.Is(err, room.ErrBadSnapshot) || c != nil || stored != nil {
 			x.Errorf("%s: %v", name, err)
@@ -185,7 +185,7 @@ func testStoreBadData(x *storeTest) {
 		if !strings.Contains(err.Error(), `"bad\nroom"`) || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "\n") {
 			x.Errorf("%s: the error omits the room or leaks content: %v", name, err)
 		}
-		if after := x.db.HGetAll(x.ctx, pages).Val(); !maps.Equal(before, after) {
+		if after := x.db.HGetAll(x.ctx, slabs).Val(); !maps.Equal(before, after) {
 			x.Errorf("%s: loading has changed something", name)
 		}
 		if strings.HasPrefix(name, "string instead of") {
@@ -224,11 +224,11 @@ func testStoreOrdinaryBoard(x *storeTest) {
 	c, _ := x.load("r")
 	x.spy.set(nil)
 	if _, _, same := documents(x, c.Snapshot, s.checkpoint().Snapshot); hmgets != 1 || !same {
-		x.Errorf("%d calls for the pages; the same document: %v", hmgets, same)
+		x.Errorf("%d calls for the slabs; the same document: %v", hmgets, same)
 	}
 }
 
-// A room's first save finishes while a load has seen only its pages.
+// A room's first save finishes while a load has seen only its slabs.
 func testStoreLoadDuringFirstSave(x *storeTest) {
 	s := newRoomState(x)
 	s.fill(0, 100, "1")

@@ -14,9 +14,9 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/roomkey"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 
@@ -25,7 +25,7 @@ const (
 	readBytes = 256 << 10
 	// writeBytes is the same for writes. Appends queue behind them: for 8 ms each at 8 MB/s.
 	writeBytes = 64 << 10
-	// partBytes limits how much of a page one field holds.
+	// partBytes limits how much of a slab one field holds.
 	partBytes = 16 << 10
 	// deleteBatchSize is how many fields one call removes.
 	deleteBatchSize = 1000
@@ -43,7 +43,7 @@ func (conflictError) Error() string {
 
 // Save replaces a room's checkpoint, writing only the changes since last. last is the result of the
 // room's previous Save, or of the Load that restored the room, or nil if neither is known. If Redis
-// turns out to have a different checkpoint, or to lack pages, Save writes everything. Saves of one room must not run
+// turns out to have a different checkpoint, or to lack slabs, Save writes everything. Saves of one room must not run
 // concurrently.
 //
 // The error is [ErrFenced] if the partition has another owner, and [ErrRolledBack] if Redis has lost
@@ -83,7 +83,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 	w.id, w.format = next.id, next.format
 
 	kind := "changes"
-	changed := changedPages(snapshot, last)
+	changed := changedSlabs(snapshot, last)
 	if changed == nil || last.format != next.format {
 		kind = "whole"
 		last = &Stored{}
@@ -92,33 +92,33 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 		"format", format.Text(next.format), "id", next.id, "timestamp", next.timestamp, "applied", c.Applied, "sent", c.Sent,
 	}
 	var gone []any // fields
-	next.pages = []storedPage{}
-	for i, p := range snapshot.Pages(-1) {
-		if i < len(last.pages) && !changed[i] {
-			next.pages = append(next.pages, last.pages[i])
-			next.fields += last.pages[i].parts
+	next.slabs = []storedSlab{}
+	for i, p := range snapshot.Slabs(-1) {
+		if i < len(last.slabs) && !changed[i] {
+			next.slabs = append(next.slabs, last.slabs[i])
+			next.fields += last.slabs[i].parts
 			continue
 		}
-		if i < len(last.pages) {
-			for field := range partFields(i, last.pages[i]) {
+		if i < len(last.slabs) {
+			for field := range partFields(i, last.slabs[i]) {
 				gone = append(gone, field)
 			}
 		}
-		parts, err := w.page(ctx, i, p)
+		parts, err := w.slab(ctx, i, p)
 		if err != nil {
 			return nil, err
 		}
-		next.pages = append(next.pages, storedPage{next.id, parts})
+		next.slabs = append(next.slabs, storedSlab{next.id, parts})
 		next.fields += parts
 	}
-	for i, pages := range directories(next.pages) {
-		from := min(i*directoryLen, len(last.pages))
-		had := last.pages[from:min(from+directoryLen, len(last.pages))]
-		if !slices.Equal(pages, had) {
-			meta = append(meta, "d"+strconv.Itoa(i), encodeDirectory(pages))
+	for i, slabs := range directories(next.slabs) {
+		from := min(i*directoryLen, len(last.slabs))
+		had := last.slabs[from:min(from+directoryLen, len(last.slabs))]
+		if !slices.Equal(slabs, had) {
+			meta = append(meta, "d"+strconv.Itoa(i), encodeDirectory(slabs))
 		}
 	}
-	meta = append(meta, "pages", len(next.pages))
+	meta = append(meta, "pages", len(next.slabs))
 	if forgotten := snapshot.Forgotten(); len(forgotten) > 0 { // never becomes empty again
 		meta = append(meta, "forgotten", encodeForgotten(forgotten))
 	}
@@ -155,7 +155,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 	if err != nil {
 		return nil, err
 	}
-	if kept < next.fields { // Redis has evicted pages that this save has not written
+	if kept < next.fields { // Redis has evicted slabs that this save has not written
 		return nil, conflictError{next.id}
 	}
 	// The save is complete. Fields that cannot be removed now are removed after the next save.
@@ -187,21 +187,21 @@ func (w *saveAttempt) deleteCheckpoint(ctx context.Context) (*Stored, error) {
 	return &Stored{}, nil
 }
 
-// changedPages returns the pages of last that must be rewritten. It returns nil if last is unusable
-// and all pages must be written.
-func changedPages(s *room.Snapshot, last *Stored) map[int]bool {
-	if last.pages == nil || s.Timestamp() < last.timestamp {
+// changedSlabs returns the slabs of last that must be rewritten. It returns nil if last is unusable
+// and all slabs must be written.
+func changedSlabs(s *room.Snapshot, last *Stored) map[int]bool {
+	if last.slabs == nil || s.Timestamp() < last.timestamp {
 		return nil
 	}
-	pages := 0
-	for range s.Pages(-1) {
-		pages++
+	slabs := 0
+	for range s.Slabs(-1) {
+		slabs++
 	}
-	if pages < len(last.pages) {
+	if slabs < len(last.slabs) {
 		return nil
 	}
 	changed := map[int]bool{}
-	for i := range s.Pages(last.timestamp) {
+	for i := range s.Slabs(last.timestamp) {
 		changed[i] = true
 	}
 	return changed
@@ -242,15 +242,15 @@ type saveAttempt struct {
 	swept   bool
 }
 
-// page queues a page and returns its number of parts. It may write queued parts ahead.
-func (w *saveAttempt) page(ctx context.Context, page int, p document.Page) (parts int, err error) {
-	for text := range slices.Chunk(document.EncodePage(p), partBytes) {
+// slab queues a slab and returns its number of parts. It may write queued parts ahead.
+func (w *saveAttempt) slab(ctx context.Context, slab int, p document.Slab) (parts int, err error) {
+	for text := range slices.Chunk(document.EncodeSlab(p), partBytes) {
 		if len(w.parts) > 0 && w.size+len(text) > writeBytes {
 			if err := w.writeAhead(ctx); err != nil {
 				return 0, err
 			}
 		}
-		w.parts = append(w.parts, partField(page, w.id, parts), text)
+		w.parts = append(w.parts, partField(slab, w.id, parts), text)
 		w.size += len(text)
 		parts++
 	}
@@ -275,7 +275,7 @@ func (w *saveAttempt) writeAhead(ctx context.Context) error {
 	return nil
 }
 
-// call runs save.lua and returns the resulting number of page fields.
+// call runs save.lua and returns the resulting number of slab fields.
 func (w *saveAttempt) call(ctx context.Context, kind string, sessions int, lists ...[]any) (kept int, err error) {
 	r, n := w.redis, w.fence.Partition
 	keys := []string{
@@ -307,7 +307,7 @@ func (w *saveAttempt) call(ctx context.Context, kind string, sessions int, lists
 	return 0, errors.New("the script returned an unexpected reply")
 }
 
-// remove deletes page fields, best effort.
+// remove deletes slab fields, best effort.
 func (w *saveAttempt) remove(ctx context.Context, fields []any) {
 	for some := range slices.Chunk(fields, deleteBatchSize) {
 		if _, err := w.call(ctx, "remove", 0, some); err != nil {
@@ -316,7 +316,7 @@ func (w *saveAttempt) remove(ctx context.Context, fields []any) {
 	}
 }
 
-// sweep deletes, best effort, the page fields that belong neither to the checkpoint in Redis nor to
+// sweep deletes, best effort, the slab fields that belong neither to the checkpoint in Redis nor to
 // this save.
 func (w *saveAttempt) sweep(ctx context.Context) {
 	w.swept = true
@@ -327,11 +327,11 @@ func (w *saveAttempt) sweep(ctx context.Context) {
 	}
 	live := map[string]bool{}
 	if len(meta) > 0 {
-		pages, err := pagesOf(meta)
+		slabs, err := slabsOf(meta)
 		if err != nil {
 			return
 		}
-		for i, p := range pages {
+		for i, p := range slabs {
 			for field := range partFields(i, p) {
 				live[field] = true
 			}
@@ -355,31 +355,31 @@ func (w *saveAttempt) sweep(ctx context.Context) {
 	}
 }
 
-// partField names a part of a page.
-func partField(page int, version string, part int) string {
-	field := strconv.Itoa(page) + "@" + version
+// partField names a part of a slab.
+func partField(slab int, version string, part int) string {
+	field := strconv.Itoa(slab) + "@" + version
 	if part > 0 {
 		field += "." + strconv.Itoa(part)
 	}
 	return field
 }
 
-// partFields yields the field names of a page's parts.
-func partFields(page int, p storedPage) iter.Seq[string] {
+// partFields yields the field names of a slab's parts.
+func partFields(slab int, p storedSlab) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for part := range p.parts {
-			if !yield(partField(page, p.version, part)) {
+			if !yield(partField(slab, p.version, part)) {
 				return
 			}
 		}
 	}
 }
 
-// directories yields the pages in groups, one for each directory field.
-func directories(pages []storedPage) iter.Seq2[int, []storedPage] {
-	return func(yield func(int, []storedPage) bool) {
+// directories yields the slabs in groups, one for each directory field.
+func directories(slabs []storedSlab) iter.Seq2[int, []storedSlab] {
+	return func(yield func(int, []storedSlab) bool) {
 		i := 0
-		for some := range slices.Chunk(pages, directoryLen) {
+		for some := range slices.Chunk(slabs, directoryLen) {
 			if !yield(i, some) {
 				return
 			}

@@ -6,11 +6,11 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/roomkey"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 
@@ -37,7 +37,7 @@ type Config struct {
 //
 // A checkpoint is replaced atomically. One script writes the changes. If more than about 64 KiB of
 // the document changed, the parts are written ahead in calls of that size, so that even a large
-// page does not block other Redis clients for long. No checkpoint refers to their versions until
+// slab does not block other Redis clients for long. No checkpoint refers to their versions until
 // the final call commits the save. If that call never comes, the old checkpoint stays, and the next
 // save removes the leftover parts. When many parts are obsolete, they are removed after the commit
 // in equally short calls. Large reads are split too.
@@ -110,8 +110,8 @@ type Stored struct {
 	id        string       // of the checkpoint
 	format    int          // version
 	timestamp int64        // of the document
-	pages     []storedPage // nil if they must all be written
-	fields    int          // parts of all pages
+	slabs     []storedSlab // nil if they must all be written
+	fields    int          // parts of all slabs
 	order     uint64       // hash of the encoded session order
 	sessions  map[string]uint64
 }
@@ -127,7 +127,7 @@ func (s *Stored) ID() string {
 // Unsaved estimates how many bytes of d Save would write. A nil s means that nothing is stored.
 // Counting stops once the result exceeds limit.
 func (s *Stored) Unsaved(d *document.Handle, limit int) int {
-	if s == nil || s.pages == nil || d.Timestamp() < s.timestamp {
+	if s == nil || s.slabs == nil || d.Timestamp() < s.timestamp {
 		return d.Size()
 	}
 	return d.SizeAfter(s.timestamp, limit)

@@ -44,7 +44,7 @@ func TestStore(t *testing.T) {
 		"OrdinaryBoard":         testStoreOrdinaryBoard,
 		"SizeOfDeletedRoom":     testStoreSizeOfDeletedRoom,
 		"LoadsAndSavesAtOnce":   testStoreConcurrentLoadsAndSaves,
-		"MovedPages":            testStoreMovedPages,
+		"MovedPages":            testStoreMovedSlabs,
 		"BadData":               testStoreBadData,
 		"Unreachable":           testStoreUnreachable,
 		"Random":                testStoreRandom,
@@ -171,7 +171,7 @@ func (x *storeTest) load(id string) (*Checkpoint, *Stored) {
 	return c, s
 }
 
-// want checks that a room matches a checkpoint and has no extra pages. An empty room must leave
+// want checks that a room matches a checkpoint and has no extra slabs. An empty room must leave
 // nothing in Redis.
 func (x *storeTest) want(id string, want *Checkpoint) {
 	x.Helper()
@@ -182,22 +182,22 @@ func (x *storeTest) want(id string, want *Checkpoint) {
 		return
 	}
 	x.wantCheckpoint(id, want)
-	pages, err := x.db.HGet(x.ctx, x.key("r:"+id), "pages").Int()
+	slabs, err := x.db.HGet(x.ctx, x.key("r:"+id), "pages").Int()
 	if err != nil {
 		x.Fatal(err)
 	}
 	versions := map[string]string{}
 	fields := x.db.HKeys(x.ctx, x.key("d:"+id)).Val()
 	for _, field := range fields {
-		page, version, _ := strings.Cut(field, "@")
+		slab, version, _ := strings.Cut(field, "@")
 		version, _, _ = strings.Cut(version, ".")
-		if had, ok := versions[page]; ok && had != version {
-			x.Errorf("Redis has page %s of %s twice", page, id)
+		if had, ok := versions[slab]; ok && had != version {
+			x.Errorf("Redis has slab %s of %s twice", slab, id)
 		}
-		versions[page] = version
+		versions[slab] = version
 	}
-	if len(versions) != pages {
-		x.Errorf("Redis has %d pages of %s, and %d belong to it", len(versions), id, pages)
+	if len(versions) != slabs {
+		x.Errorf("Redis has %d slabs of %s, and %d belong to it", len(versions), id, slabs)
 	}
 }
 
@@ -256,7 +256,7 @@ func (x *storeTest) key(name string) string {
 	return schema.Keys{Prefix: x.prefix}.Partition(x.fence.Partition, name)
 }
 
-// fieldsKept returns the number of page fields.
+// fieldsKept returns the number of slab fields.
 func (x *storeTest) fieldsKept(id string) int64 {
 	x.Helper()
 	n, err := x.db.HLen(x.ctx, x.key("d:"+id)).Result()
@@ -359,7 +359,7 @@ func testStoreWritesWhatChanged(x *storeTest) {
 	for i := range 200 {
 		s.join(fmt.Sprintf("session%03d", i), "client"+strconv.Itoa(i), json.RawMessage(`{"name":"somebody"}`))
 	}
-	const onePage = 16 * 130 // from the approximate size of a key in this test
+	const oneSlab = 16 * 130 // from the approximate size of a key in this test
 	last := (*Stored)(nil)
 	step := func(what string, maxCalls, maxBytes int) {
 		x.Helper()
@@ -370,18 +370,18 @@ func testStoreWritesWhatChanged(x *storeTest) {
 			x.Errorf("%s: %d calls, %d bytes, the largest %d; at most %d and %d expected", what, calls, bytes, largest, maxCalls, maxBytes)
 		}
 		if n := x.fieldsKept("big"); n != int64(s.Document().Len()+15)/16 {
-			x.Errorf("%s: Redis has %d pages", what, n)
+			x.Errorf("%s: Redis has %d slabs", what, n)
 		}
 	}
-	step("everything", 210, 7000*onePage)                  // one call is repeated if Redis does not know the script yet
+	step("everything", 210, 7000*oneSlab)                  // one call is repeated if Redis does not know the script yet
 	step("nothing", 1, 484+format.Newest*len(x.key("v1"))) // a save names a key for each format version
 	sweeps := x.timesCalled("hscan")
 	s.patch(`{"key77777/Shape":{"x":-1}}`)
-	step("a key", 1, onePage+1000)
+	step("a key", 1, oneSlab+1000)
 	s.patch(`{"key1/Shape":{"x":-1},"key99999/Shape":{"_exists":false}}`)
-	step("two keys", 1, 2*onePage+1000)
+	step("two keys", 1, 2*oneSlab+1000)
 	s.fill(100_000, 100_001, "1")
-	step("a new key", 1, onePage+1000)
+	step("a new key", 1, oneSlab+1000)
 	s.receive("session007", `{"type":"patch","ephemeralPatches":[{"cursor":{"_exists":true,"x":1}}]}`)
 	step("presence", 1, 200*20+1000)
 	s.receive("session007", `{"type":"patch","ephemeralPatches":[{"cursor":{"_exists":true,"x":2}}]}`)
@@ -389,7 +389,7 @@ func testStoreWritesWhatChanged(x *storeTest) {
 	s.leave("session007")
 	step("a session leaves", 1, 200*20+1000)
 	if n := x.timesCalled("hscan") - sweeps; n > 0 {
-		x.Errorf("Redis looked through all pages %d times", n)
+		x.Errorf("Redis looked through all slabs %d times", n)
 	}
 
 	x.want("big", s.checkpoint())
@@ -399,7 +399,7 @@ func testStoreWritesWhatChanged(x *storeTest) {
 	s.State = engine.RestoreState(c.Snapshot, c.Sessions, room.Limits{})
 	last = stored
 	s.patch(`{"key50000/Shape":{"x":-1}}`)
-	step("a key, after loading", 1, onePage+1000)
+	step("a key, after loading", 1, oneSlab+1000)
 	x.want("big", s.checkpoint())
 }
 
@@ -424,7 +424,7 @@ func testStoreGrowsAndShrinks(x *storeTest) {
 		last = x.save("r", s.checkpoint(), last)
 		x.want("r", s.checkpoint())
 	}
-	// A single page that is too large for one call.
+	// A single slab that is too large for one call.
 	small.patch(`{"key3/Shape":{"y":"` + strings.Repeat("y", 3<<20) + `"}}`)
 	small.fill(10, 600, "2")
 	_, _, largest := x.spy.sent(func() { last = x.save("r", small.checkpoint(), last) })

@@ -1,6 +1,8 @@
 package delivery
 
 import (
+	"math"
+
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/wire"
@@ -27,23 +29,31 @@ type incomingDiff struct {
 	room      string
 	sessions  []string
 	length    int
+	textLen   int    // 0 unless the diff is deflated
 	text      []byte // begins with the space for a frame's header
 	got       int
 }
 
 // parseDiff decodes a diff's header; see outDiff.
-func parseDiff(data []byte) (*incomingDiff, error) {
+func parseDiff(data []byte, isDeflated bool) (*incomingDiff, error) {
 	_, data, err := format.Cut(data)
 	if err != nil {
 		return nil, err
 	}
 	r := replog.NewReader(data)
-	d := &incomingDiff{length: r.Int(), partition: r.Int(), epoch: r.Uint(), room: string(r.Text())}
+	textLen := 0
+	if isDeflated {
+		textLen = r.Int()
+	}
+	d := &incomingDiff{textLen: textLen, length: r.Int(), partition: r.Int(), epoch: r.Uint(), room: string(r.Text())}
 	for r.Err == nil && len(r.Data) > 0 {
 		d.sessions = append(d.sessions, string(r.Text()))
 	}
 	if d.length > maxMultipartBytes || d.partition >= replog.Partitions {
 		r.Fail("a diff is too long, or has no such partition")
+	}
+	if isDeflated && (d.length < wire.MinDeflatedLen || textLen > math.MaxInt32) {
+		r.Fail("a deflated diff has an invalid length")
 	}
 	if r.Err == nil {
 		d.text = wire.Begin(d.length)
@@ -59,7 +69,7 @@ func (d *incomingDiff) take(part []byte) *replog.Bundle {
 	}
 	frame := wire.Frame{}
 	if d.length > 0 {
-		frame = wire.Seal(d.text)
+		frame = wire.SealPayload(d.text, d.textLen)
 	}
 	return DiffBundle(d.partition, d.epoch, d.room, d.sessions, frame)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // A diff is sent in parts, once for many sessions. An empty diff means that there is nothing to
@@ -19,8 +20,8 @@ func TestDiffsInParts(t *testing.T) {
 		sessions = append(sessions, fmt.Sprint("s", n))
 	}
 	text := strings.Repeat("x", 2*maxEntry+1)
-	o.PutDiff("e", p, "r", sessions, []byte(text))
-	o.PutDiff("e", p, "r", sessions[:1], nil)
+	o.PutDiff("e", p, "r", sessions, wire.NewFrame([]byte(text)))
+	o.PutDiff("e", p, "r", sessions[:1], wire.Frame{})
 	q := o.queues["e"]
 	var diffs []*replog.Bundle
 	var incoming *incomingDiff
@@ -30,7 +31,7 @@ func TestDiffsInParts(t *testing.T) {
 		err := eachItem(e.data, func(kind byte, item []byte) {
 			if kind == outDiff {
 				var err error
-				if incoming, err = parseDiff(item); err != nil {
+				if incoming, err = parseDiff(item, false); err != nil {
 					t.Fatal(err)
 				}
 				item = nil
@@ -61,7 +62,7 @@ func TestDiffsInParts(t *testing.T) {
 	if got != len(sessions)+1 {
 		t.Errorf("for %d sessions", got)
 	}
-	if _, err := parseDiff(append(format.Append(nil, format.Newest), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1, 1, 1, 1, 'r')); err == nil {
+	if _, err := parseDiff(append(format.Append(nil, format.Newest), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1, 1, 1, 1, 'r'), false); err == nil {
 		t.Error("accepted a multi-gigabyte diff")
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 )
 
 // Inbox reads the edge's stream, which carries outputs from owners on other nodes. Each node
@@ -308,8 +308,8 @@ func (x *Inbox) item(h *senderState, kind byte, data []byte) {
 		}
 	case outPart:
 		x.reassemble(h, data)
-	case outDiff:
-		d, err := parseDiff(data)
+	case outDiff, outDeflatedDiff:
+		d, err := parseDiff(data, kind == outDeflatedDiff)
 		if err != nil {
 			x.unreadable(err)
 			return

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/internal/transport/rawtcp"
 )
 
 // senderState tracks what an edge has received from one owner's node, by stream or by link.

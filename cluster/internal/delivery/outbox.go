@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/wire"
 )
 
 // Outbox sends the outputs of this node's partitions to other edges, in order for each room. It
@@ -79,13 +80,14 @@ type outEntry struct {
 
 // Item kinds. Each item in an entry is a kind, a length, and data.
 const (
-	outBundle   = 1 // a bundle of outputs
-	outReleased = 2 // a partition is given to the edge's node: number, epoch
-	outPart     = 3 // part of a large bundle: item, part, number of parts, data
-	outDiff     = 4 // the beginning of a diff: its length, partition, epoch, room, sessions
-	outDiffPart = 5 // the next part of that diff
-	outAppended = 6 // an entry that the edge has appended: partition, id, the id before, batch
-	outTaken    = 7 // this node now serves a partition that was handed to it: number
+	outBundle       = 1 // a bundle of outputs
+	outReleased     = 2 // a partition is given to the edge's node: number, epoch
+	outPart         = 3 // part of a large bundle: item, part, number of parts, data
+	outDiff         = 4 // the beginning of a diff: its length, partition, epoch, room, sessions
+	outDiffPart     = 5 // the next part of that diff
+	outAppended     = 6 // an entry that the edge has appended: partition, id, the id before, batch
+	outTaken        = 7 // this node now serves a partition that was handed to it: number
+	outDeflatedDiff = 8 // the length of the text, and then as outDiff
 )
 
 const (
@@ -153,7 +155,7 @@ func (o *Outbox) overflowsLocked(edge string, size int) bool {
 
 // PutDiff queues a diff for sessions of an edge. It follows everything that the partition has
 // queued so far, because the edge drops a diff that arrives before its DiffPending output.
-func (o *Outbox) PutDiff(edge string, from Owner, room string, sessions []string, text []byte) {
+func (o *Outbox) PutDiff(edge string, from Owner, room string, sessions []string, frame wire.Frame) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.closed {
@@ -161,16 +163,21 @@ func (o *Outbox) PutDiff(edge string, from Owner, room string, sessions []string
 	}
 	q := o.queueLocked(edge)
 	partition, epoch := from.Place()
+	payload, textLen := wire.Payload(frame)
 	for some := range slices.Chunk(sessions, maxDiffSessions) {
-		head := binary.AppendUvarint(format.Append(nil, o.config.Written()), uint64(len(text)))
+		kind, head := byte(outDiff), format.Append(nil, o.config.Written())
+		if textLen != 0 { // only a node that knows this kind has such sessions
+			kind, head = outDeflatedDiff, binary.AppendUvarint(head, uint64(textLen))
+		}
+		head = binary.AppendUvarint(head, uint64(len(payload)))
 		head = binary.AppendUvarint(head, uint64(partition))
 		head = binary.AppendUvarint(head, epoch)
 		head = replog.AppendText(head, room)
 		for _, session := range some {
 			head = replog.AppendText(head, session)
 		}
-		o.addLocked(q, laneDiffs, outItem{from: from, after: q.behind[from], kind: outDiff, head: head})
-		for part := range slices.Chunk(text, maxEntry) {
+		o.addLocked(q, laneDiffs, outItem{from: from, after: q.behind[from], kind: kind, head: head})
+		for part := range slices.Chunk(payload, maxEntry) {
 			o.addLocked(q, laneDiffs, outItem{from: from, kind: outDiffPart, data: part})
 		}
 	}

@@ -125,13 +125,13 @@ func TestDiffNeverOvertakesItsAnnouncement(t *testing.T) {
 			o, _, _ := offline(t)
 			p := &owner{partition: 1, epoch: 1}
 			if c.packed {
-				o.PutDiff("e", &owner{partition: 2, epoch: 1}, "other", []string{"s"}, nil)
+				o.PutDiff("e", &owner{partition: 2, epoch: 1}, "other", []string{"s"}, wire.Frame{})
 			}
 			if c.large {
 				o.Send("e", p, make([]byte, 4*maxEntry))
 			}
 			o.Send("e", p, []byte("hold"))
-			o.PutDiff("e", p, "r", []string{"s"}, []byte("diff"))
+			o.PutDiff("e", p, "r", []string{"s"}, wire.NewFrame([]byte("diff")))
 			want := []string{"hold", "diff"}
 			if c.large { // the diff does not wait for later bundles
 				o.Send("e", p, make([]byte, 4*maxEntry))

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
@@ -56,7 +56,7 @@ func (e *Edge) admitJoin(ctx context.Context, roomID string) error {
 // scarce. adds is how many bytes the caller brings to the room, and urgent is as in [replog.Item].
 func (e *Edge) admitLoad(ctx context.Context, roomID string, adds int, urgent bool) error {
 	n := replog.PartitionOf(roomID)
-	if e.config.Budget == nil || e.partitions[n].hasJoined(roomID) {
+	if e.env.Memory == nil || e.partitions[n].hasJoined(roomID) {
 		return nil
 	}
 	reading, cancel := context.WithTimeout(ctx, admissionTimeout)
@@ -96,7 +96,7 @@ func (p *partition) hasJoined(roomID string) bool {
 // for every long message until the owner has memory again.
 func (s *subscriber) admitMessage(size int) bool {
 	e, p := s.edge, s.partition
-	if size <= shortMessage || e.config.Budget == nil || p.bytesSinceAdmission.Add(int64(size)) < admissionIntervalBytes {
+	if size <= shortMessage || e.env.Memory == nil || p.bytesSinceAdmission.Add(int64(size)) < admissionIntervalBytes {
 		return true
 	}
 	r, err := s.queryWithTimeout(e.env.Ctx, replog.MemoryQuery(s.Room, 0))

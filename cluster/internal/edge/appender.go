@@ -18,7 +18,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/observe/trace"
 )
 
 // appender appends an edge's batches to the logs. One round trip carries the ready batches of all
@@ -219,7 +219,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 			a.edge.config.Counts.Appended.Add(1)
 			for k := range x.b.Items {
 				if it := &x.b.Items[k]; len(it.Text) > 0 {
-					a.edge.config.Tracer.Note(it.Room, it.Session, trace.Log, it.Text)
+					a.edge.env.Tracer.Note(it.Room, it.Session, trace.Log, it.Text)
 				}
 			}
 			x.redis.Appended(len(x.data))

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/observe/overload"
 )
 
 // nextRound does what the appender's loop does, without Redis. It returns how many items the round

@@ -5,10 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/trace"
 	"github.com/weftsync/weft/room"
 )
 
@@ -19,8 +16,6 @@ type Config struct {
 
 	FilterPatch      room.PatchFilter // may be nil
 	Rules            *room.Rules      // may be nil
-	Journal          *journal.Journal // may be nil
-	Budget           *budget.Budget   // may be nil
 	Limits           room.Limits
 	AuthorizeTimeout time.Duration
 	MaxSessionBytes  int // in flight per session
@@ -31,7 +26,6 @@ type Config struct {
 	// Written returns the format version that this node writes.
 	Written func() int
 	Owners  Owners
-	Tracer  *trace.Tracer
 	Counts  *Counts
 }
 

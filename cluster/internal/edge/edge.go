@@ -94,9 +94,9 @@ func New(l *nodeenv.Env, c Config) *Edge {
 	e := &Edge{env: l, config: c, queries: map[uint64]query{}, appenders: map[string]*appender{}}
 	e.appender = newAppender(e, "")
 	e.space.L = new(sync.Mutex)
-	e.sending = driver.Sending{Tracer: c.Tracer, Traffic: &c.Counts.Traffic, Budget: c.Budget, MaxWaitingBytes: driver.DefaultMaxWaitingBytes}
+	e.sending = driver.Sending{Tracer: &l.Tracer, Traffic: &c.Counts.Traffic, Budget: l.Memory, MaxWaitingBytes: driver.DefaultMaxWaitingBytes}
 	e.inbound = driver.NewInbound(l.Ctx, driver.InboundConfig{
-		Rules: c.Rules, Journal: c.Journal,
+		Rules: c.Rules, Journal: l.Journal,
 		FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout, Logger: l.Log, Violations: &c.Counts.Violations,
 		CPU: l.CPU,
 	})

@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/nodeenv/envtest"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/room"
 )
 
@@ -16,11 +16,17 @@ import (
 // or on cancel.
 func offline(t *testing.T, change func(*Config)) (e *Edge, cancel context.CancelFunc) {
 	t.Helper()
+	return offlineWithin(t, nil, change)
+}
+
+func offlineWithin(t *testing.T, b *budget.Budget, change func(*Config)) (e *Edge, cancel context.CancelFunc) {
+	t.Helper()
 	l, cancel := envtest.Offline(t)
+	l.Memory = b
 	c := Config{
 		Limits: room.Limits{}.WithDefaults(), AuthorizeTimeout: time.Second, DrainRate: 1000,
 		MaxSessionBytes: 1 << 20, MaxBufferBytes: 64 << 20, MaxLogBytes: 32 << 20,
-		Written: func() int { return format.Newest }, Owners: noOwners{}, Tracer: new(trace.Tracer), Counts: new(Counts),
+		Written: func() int { return format.Newest }, Owners: noOwners{}, Counts: new(Counts),
 	}
 	if change != nil {
 		change(&c)

@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/internal/span"
+	"github.com/weftsync/weft/internal/observe/trace"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -188,7 +188,7 @@ func (e *Edge) broadcastLocked(r *localRoom, o *replog.Output) {
 	if sent > 0 && o.Except != "" && !o.Frame.Soft() {
 		inLog := e.env.Lease.Age(o.ID)
 		nodeenv.Observe(e.config.Counts.Broadcasts, inLog)
-		e.env.Record(span.Broadcast, o, inLog, 0)
+		e.env.Record(trace.Broadcast, o, inLog, 0)
 	}
 	e.config.Counts.Deliveries.Add(sent)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/memory/pieces"
+	"github.com/weftsync/weft/internal/observe/trace"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
@@ -111,7 +111,7 @@ func (s *subscriber) pass(h backlogEntry) {
 	if h.reply {
 		own = size
 	}
-	if h.diff && s.edge.config.Budget.Excess() == 0 {
+	if h.diff && s.edge.env.Memory.Excess() == 0 {
 		size = 0 // a whole document may have overtaken the presence that goes before it
 	}
 	switch {
@@ -193,7 +193,7 @@ func (s *subscriber) wakeLocked() {
 // Receive validates a message and forwards it to the room's owner. It blocks while too many bytes
 // are in flight.
 func (s *subscriber) Receive(text []byte) {
-	s.edge.config.Tracer.Note(s.Room, s.Session, trace.In, text)
+	s.edge.env.Tracer.Note(s.Room, s.Session, trace.In, text)
 	if text = s.edge.inbound.Receive(s, &s.Intake, text); text != nil {
 		if s.wantsCorrection {
 			s.awaitDiffs()

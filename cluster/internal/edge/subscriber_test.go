@@ -7,16 +7,16 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
 
 func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
 	b := budget.New(1 << 20)
-	e, _ := offline(t, func(c *Config) { c.Budget = b })
+	e, _ := offlineWithin(t, b, nil)
 	s, err := e.admit("r", room.ConnectOptions{Socket: new(slow), Grant: writer})
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +98,7 @@ func TestSecondCorrectionWaitsForTheFirst(t *testing.T) {
 
 func TestOutageDelaysASocketOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, _ := offline(t, func(c *Config) { c.Budget = budget.New(1 << 30) })
+		e, _ := offlineWithin(t, budget.New(1<<30), nil)
 		s, err := e.admit("r", room.ConnectOptions{Socket: new(clustertest.RecordingSocket), Grant: writer})
 		if err != nil {
 			t.Fatal(err)

@@ -6,12 +6,12 @@ import (
 	"errors"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 // ClaimWork waits until a room's owner has reserved memory for an API request; see [replog.WorkClaim]. It returns the
-// errors of [budget.Budget.Reserve] for the owner. Unless there is an error, the caller calls end once the room has
+// errors of a [budget.Refusable] ask for the owner. Unless there is an error, the caller calls end once the room has
 // answered. Otherwise the room may still be at work, and the claim is left to expire.
 func (e *Edge) ClaimWork(ctx context.Context, roomID string, held, more int) (end func(), err error) {
 	id := e.lastClaimID.Add(1)

@@ -21,7 +21,7 @@
 //
 // Version 5 has the encodings of version 4. Its batches are applied in the engine's fifth edition.
 //
-// In version 6, a checkpoint's pages are binary (internal/engine/document/pagecodec.go), and the ring has a lower bound.
+// In version 6, a checkpoint's slabs are binary (internal/engine/document/slabcodec.go), and the ring has a lower bound.
 //
 // Version 7 has the encodings of version 6. Its batches are applied in the engine's seventh edition, which has conditional edits.
 //

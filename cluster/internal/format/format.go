@@ -20,7 +20,7 @@ const OldestWritten = 6
 // Rules is the first version whose batches carry rules and roles.
 const Rules = 3
 
-// Packed is the first version whose checkpoints have binary pages, and whose ring shares the partitions more evenly.
+// Packed is the first version whose checkpoints have binary slabs, and whose ring shares the partitions more evenly.
 const Packed = 6
 
 // Conditions is the first version whose batches may have conditional edits.

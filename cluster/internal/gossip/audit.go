@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
 )
 
 // Audit compares two lists of the other nodes and reports where they differ. Redis says which nodes

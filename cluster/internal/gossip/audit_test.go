@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
 )
 
 func TestAuditReportsLastingAnomalies(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/observe/overload"
 )
 
 // Config configures [Join]. A [room.ConfigError] names the corresponding field of cluster.Config.

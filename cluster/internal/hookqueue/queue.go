@@ -225,7 +225,9 @@ func (q *Queue) Parked(ctx context.Context, endpoint string, s webhook.State, n 
 		if err := json.Unmarshal([]byte(text), &p); err != nil {
 			return nil, 0, errors.New("a failed webhook cannot be read")
 		}
-		list = append(list, p)
+		if p.State == s { // it may have been retried in the meantime
+			list = append(list, p)
+		}
 	}
 	return list, all, nil
 }

@@ -86,6 +86,7 @@ func TestQueue(t *testing.T) {
 	t.Run("Full", func(t *testing.T) { testFull(t, newOwned(t, db)) })
 	t.Run("Bytes", func(t *testing.T) { testBytes(t, newOwned(t, db)) })
 	t.Run("TrimParked", func(t *testing.T) { testTrimParked(t, newOwned(t, db)) })
+	t.Run("ReplayedWhileListed", func(t *testing.T) { testReplayedWhileListed(t, newOwned(t, db)) })
 }
 
 // After a takeover, some of the new owner's events are already queued.
@@ -232,6 +233,20 @@ func testTrimParked(t *testing.T, o *owned) {
 	left, _, err := o.Parked(ctx, "a", webhook.Waiting, 10)
 	if err != nil || len(left) != 2 || left[0].Event.Sequence != 4 || left[1].Event.Sequence != 3 {
 		t.Errorf("%d are left, want the two newest: %v", len(left), err)
+	}
+}
+
+// An event is replayed after a reader has got the ids of the failed ones. As a failed event, it would count as expired.
+func testReplayedWhileListed(t *testing.T, o *owned) {
+	p := webhook.Parked{Event: of("r", 1), State: webhook.Waiting, Next: time.Now()}
+	if err := o.Park(t.Context(), "a", p); err != nil {
+		t.Fatal(err)
+	}
+	if err := o.db.ZAdd(t.Context(), o.key(string(webhook.Failed), "a"), redis.Z{Member: p.Event.ID()}).Err(); err != nil {
+		t.Fatal(err)
+	}
+	if failed, _, err := o.Parked(t.Context(), "a", webhook.Failed, 10); len(failed) > 0 || err != nil {
+		t.Errorf("listed as failed: %v, %v", failed, err)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 )
 
 // Config configures a [Lease]. All fields but Renewing are required.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 )
 
 // Liveness connects a [liveness.Judge] to Redis and to the rest of the node. It is safe for

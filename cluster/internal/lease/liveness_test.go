@@ -16,7 +16,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 	"github.com/weftsync/weft/internal/testutil/poll"
 )
 

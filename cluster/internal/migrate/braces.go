@@ -9,8 +9,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/migrate/schema1"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/cluster/internal/roomkey"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/roomkey"
 )
 
 // Escaped reports whether room ids with braces are escaped; see [roomkey].

@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/migrate/schema1"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/roomkey"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 

@@ -12,26 +12,21 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/overload"
-	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/internal/span"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 // Env is the environment of one incarnation. Its fields are set before any component runs and never change.
 type Env struct {
-	ID       string    // unique to this incarnation
-	Start    time.Time // reference for its relative times
-	Log      *slog.Logger
-	Spelling setting.Spelling
-	Keys     schema.Keys
+	*driver.Env // outlasts the incarnation
+
+	ID    string    // unique to this incarnation
+	Start time.Time // reference for its relative times
+	Log   *slog.Logger
+	Keys  schema.Keys
 	redisx.Clients
 	Outages  *redishealth.OutageLog
 	Lease    *lease.Lease
 	Headroom *redishealth.Headroom
-	CPU      *flow.CPU // for all heavy computation
-	Load     *overload.Gauge
-	Spans    span.Recorder // nil if tracing is off
 
 	// Ctx is canceled when the incarnation ends. Tasks then stop and are awaited.
 	Ctx   context.Context

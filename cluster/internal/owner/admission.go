@@ -1,11 +1,12 @@
 package owner
 
 import (
+	"errors"
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 // admission keeps a partition within the node's memory budget. A room has its memory reserved until
@@ -50,32 +51,32 @@ func newAdmission(t *tenure, rep *replog.Replica, q *memoryQueue, rooms *residen
 func (a *admission) admit(room string, bytes int) replog.Admission {
 	answer := a.answer(room, bytes)
 	if answer == replog.MemoryFull {
-		a.config.Memory.NoteRefusal(a.env.Log, a.env.Spelling, room)
+		a.env.NoteRefusal(a.env.Log, room)
 	}
 	return answer
 }
 
 // answer decides a query. bytes is the size of the room once it is loaded, or 0 if the question is whether it may grow.
 func (a *admission) answer(room string, bytes int) replog.Admission {
-	b := a.config.Budget
+	b := a.env.Memory
 	_, victim := a.victims[room]
 	refused := a.refusedLoad(room)
 	switch {
-	case refused != nil && driver.RoomShortage(b, refused.bytes) == 0: // the memory queue has not seen the free memory yet
+	case refused != nil && b.RoomShortage(refused.bytes) == 0: // the memory queue has not seen the free memory yet
 		return replog.MemoryBusy
 	case victim, refused != nil, bytes <= 0 && b.Full():
 		return replog.MemoryFull
 	case bytes <= 0 || b == nil || a.replica.Rooms[room] != nil || a.replica.Awaited[room] != nil || a.admitted[room] != nil:
 		a.rooms.use(room, time.Now()) // keep it for the item that follows
 		return replog.Admitted
-	case driver.RoomShortage(b, bytes) == 0 && a.memoryQueue.hasPrecedence():
+	case b.RoomShortage(bytes) == 0 && a.memoryQueue.hasPrecedence():
 		return replog.MemoryBusy
 	}
-	r, verdict := a.memoryQueue.tryReserve(bytes)
+	r, err := a.memoryQueue.tryReserve(bytes)
 	switch {
-	case verdict == driver.Busy, verdict == driver.Full && a.memoryQueue.requestRecheck():
+	case errors.Is(err, budget.ErrBusy), err != nil && a.memoryQueue.requestRecheck():
 		return replog.MemoryBusy
-	case verdict == driver.Full:
+	case err != nil:
 		return replog.MemoryFull
 	}
 	a.admitted[room] = r
@@ -114,11 +115,11 @@ func (a *admission) dismiss() (out []replog.Output) {
 // budget's share for handling messages, which a socket may hold while it waits for this very message. Any
 // goroutine may call it.
 func (a *admission) reserveText(it *replog.Item) (*reservation, error) {
-	claim := a.config.Budget.Claim(budget.Loading).For(it.Room)
-	if !claim.Grow(a.ctx.Done(), it.Length) {
-		return nil, a.ctx.Err()
+	grant, err := a.env.Memory.Acquire(a.ctx, budget.Ask{For: budget.Loading, Bytes: it.Length, Key: it.Room, Awaited: true})
+	if err != nil {
+		return nil, err
 	}
-	return newReservation(claim.Free), nil
+	return newReservation(grant.Release), nil
 }
 
 // publishUrgency publishes whether the partition's loads are required, because its other rooms depend on them: it
@@ -139,7 +140,7 @@ func (a *admission) publishUrgency(blocked bool) {
 // underPressure reports whether rooms must be evicted without waiting for the next periodic maintenance or for the
 // archive.
 func (a *admission) underPressure() bool {
-	return len(a.victims) > 0 || a.config.Memory.IsShort(a.config.Budget)
+	return len(a.victims) > 0 || a.env.Memory.IsShort()
 }
 
 // mustSave reports whether changed rooms have to be saved although a room that waits for memory keeps

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -17,7 +17,7 @@ const testLimit = 100 << 20
 
 // testAdmission returns the admission of a node's only partition, whose memory queue runs until the tenure ends.
 func testAdmission(x *tenure, f *replog.Replica) *admission {
-	x.config.Budget, x.config.MaxDocumentBytes, x.config.Memory = budget.New(testLimit), testLimit, new(driver.RoomMemory)
+	x.env.Memory, x.config.MaxDocumentBytes = budget.New(testLimit), testLimit
 	var a *admission
 	l := newMemoryQueue(x.config, x.env, func() []*partitionMemory { return []*partitionMemory{&a.shared} })
 	a = newAdmission(x, f, l, newResidentRooms(x, f), new(replog.NewBacklog(replog.ID{}, 100)))
@@ -40,7 +40,7 @@ func chargeRooms(a *admission, u usage) {
 		u.rooms[n].partition = &a.shared
 		bytes += u.rooms[n].bytes
 	}
-	a.weight.Set(a.config.Budget, driver.Footprint{Documents: int(bytes)})
+	a.weight.Set(a.env.Memory, driver.Footprint{Documents: int(bytes)})
 	a.shared.usage.Store(&u)
 }
 
@@ -73,7 +73,7 @@ func TestReservationsExpire(t *testing.T) {
 		expect := func(texts, rooms int64) {
 			t.Helper()
 			synctest.Wait()
-			if x, y := a.config.Budget.Used(budget.Loading), a.config.Memory.Reserved(); x != texts || y != rooms {
+			if x, y := a.env.Memory.Used(budget.Loading), a.env.Memory.Used(budget.Opening); x != texts || y != rooms {
 				t.Fatalf("reserved %d for texts and %d for rooms, want %d and %d", x, y, texts, rooms)
 			}
 		}
@@ -96,7 +96,7 @@ func TestRoomOfAnySizeIsRefusedWhenMemoryIsFull(t *testing.T) {
 	budgeted(t, func(t *testing.T, a *admission) {
 		chargeRooms(a, usage{rooms: open(80 * percent)})
 		for _, bytes := range []int{1, percent, testLimit} {
-			if got := a.admit("r", bytes); got != replog.MemoryFull || !a.config.Memory.Refusing() {
+			if got := a.admit("r", bytes); got != replog.MemoryFull || !a.env.Memory.Refusing() {
 				t.Errorf("a room of %d bytes got %q", bytes, got)
 			}
 		}
@@ -174,7 +174,7 @@ func TestRoomThatDoesNotFitIsLoadedOnlyAsAVictim(t *testing.T) {
 			if chosen := a.memoryQueue.takeChosen(&a.shared); chosen != nil {
 				t.Errorf("%s: %q are closed for it", name, chosen)
 			}
-			if !c.loaded && (a.admit("r", 1) != replog.MemoryFull || !a.config.Memory.Refusing()) {
+			if !c.loaded && (a.admit("r", 1) != replog.MemoryFull || !a.env.Memory.Refusing()) {
 				t.Errorf("%s: its joins are not refused", name)
 			}
 		})
@@ -334,7 +334,7 @@ func TestRequiredLoadGoesAheadIfNoMemoryCanBeFreed(t *testing.T) {
 	for want, rooms := range map[time.Duration][]roomUsage{budget.Patience: nil, evictionTimeout: open(1)} {
 		virtual(t, func(t *testing.T, x *tenure) {
 			a := testAdmission(x, replog.NewReplica(replog.PartitionCheckpoint{Position: replog.ID{MS: 1}}, noHistory{}, replog.ReplicaConfig{}))
-			a.config.Budget.Keep(budget.Presence, testLimit)
+			a.env.Memory.Keep(budget.Presence, testLimit)
 			chargeRooms(a, usage{rooms: rooms})
 			a.replica.Fetch([]string{"r"})
 			a.replica.Adopt(replog.PartitionCheckpoint{})
@@ -384,7 +384,7 @@ func evictJustAfterCollection(b *budget.Budget) {
 
 func TestEvictionJustAfterACollectionRefusesNoOtherRoom(t *testing.T) {
 	budgeted(t, func(t *testing.T, a *admission) {
-		evictJustAfterCollection(a.config.Budget)
+		evictJustAfterCollection(a.env.Memory)
 		if r := <-enqueueLoad(a, "r", 1, replog.EditWaits); r.victim {
 			t.Error("the room is refused for garbage")
 		}
@@ -397,8 +397,8 @@ func TestJoinIsRefusedOnlyAfterMemoryIsMeasuredAnew(t *testing.T) {
 			documents := make([]byte, rooms)
 			defer runtime.KeepAlive(documents)
 			chargeRooms(a, usage{rooms: open(rooms)})
-			evictJustAfterCollection(a.config.Budget)
-			if got := a.admit("r", 1); got != replog.MemoryBusy || a.config.Memory.Refusing() {
+			evictJustAfterCollection(a.env.Memory)
+			if got := a.admit("r", 1); got != replog.MemoryBusy || a.env.Memory.Refusing() {
 				t.Errorf("beside %d bytes of rooms, the first answer is %q", rooms, got)
 			}
 			synctest.Wait()

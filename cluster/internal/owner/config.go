@@ -9,10 +9,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
 )
@@ -29,12 +27,8 @@ type Config struct {
 	OnDocumentPatch  func(room.DocumentPatch)
 	Webhooks         *webhook.Sender
 	NoticeInterval   time.Duration
-	Budget           *budget.Budget
 	Rules            *room.Rules // may be nil
-	Journal          *journal.Journal
 	Counts           *Counts
-	// Memory outlasts the incarnation. It may be nil only if Budget is.
-	Memory *driver.RoomMemory
 
 	// Written returns the format version that this node writes.
 	Written func() int
@@ -79,7 +73,7 @@ type Outbox interface {
 
 // Diffs carries large diffs to other nodes' edges; see [delivery.Outbox].
 type Diffs interface {
-	PutDiff(edge string, from delivery.Owner, room string, sessions []string, text []byte)
+	PutDiff(edge string, from delivery.Owner, room string, sessions []string, frame wire.Frame)
 	DiffsBehind(edge string) bool
 	AwaitDiffs(ctx context.Context, edge string)
 }

@@ -20,7 +20,8 @@ type pendingDiffs struct {
 
 func newPendingDiffs(t *tenure, rep *replog.Replica) *pendingDiffs {
 	d := &pendingDiffs{tenure: t, replica: rep}
-	d.builder = driver.Diffs[waiter]{Budget: t.config.Budget, CPU: t.env.CPU, Go: t.tasks.Go, Send: d.send, Link: edgeLink{t.config.Diffs}}
+	d.builder = driver.Diffs[waiter]{Budget: t.env.Memory, CPU: t.env.CPU, Go: t.tasks.Go, Send: d.send, Link: edgeLink{t.config.Diffs}}
+	d.builder.Deflates = func(who waiter) bool { return driver.Deflates(who.to) }
 	return d
 }
 
@@ -73,10 +74,6 @@ func (d *pendingDiffs) send(room string, to []waiter, frame wire.Frame) {
 	if !d.env.Lease.Wait(d.ctx) {
 		return
 	}
-	var text []byte
-	if !frame.IsZero() {
-		text = frame.Text()
-	}
 	byEdge := map[string][]string{}
 	for _, who := range to {
 		byEdge[who.edge] = append(byEdge[who.edge], who.to)
@@ -85,7 +82,7 @@ func (d *pendingDiffs) send(room string, to []waiter, frame wire.Frame) {
 		if edge == d.env.ID {
 			d.config.Edge.Receive(delivery.DiffBundle(d.number, d.epoch, room, sessions, frame))
 		} else {
-			d.config.Diffs.PutDiff(edge, d.tenure, room, sessions, text)
+			d.config.Diffs.PutDiff(edge, d.tenure, room, sessions, frame)
 		}
 	}
 }

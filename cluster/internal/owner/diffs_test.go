@@ -143,7 +143,7 @@ type watchedDiffs struct {
 	builds func(edge string)
 }
 
-func (watchedDiffs) PutDiff(string, delivery.Owner, string, []string, []byte) {}
+func (watchedDiffs) PutDiff(string, delivery.Owner, string, []string, wire.Frame) {}
 
 func (w watchedDiffs) DiffsBehind(edge string) bool {
 	w.builds(edge)

@@ -76,7 +76,7 @@
 //
 // # Memory
 //
-// Every load reserves memory (driver.RoomMemory), which takes no waiting while there is enough. An edge requests
+// Every load reserves memory (budget.Opening), which takes no waiting while there is enough. An edge requests
 // admission first if the room is large, or if the owner gossips that its memory is scarce. Any other load, as
 // after a takeover or when the gossip is late, can only be delayed. It waits in one queue per node
 // (memoryqueue.go), rooms with waiting edits first. So memory decides when an entry is applied, but never its result.

@@ -2,7 +2,7 @@ package owner
 
 import (
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -15,7 +15,7 @@ type growth struct {
 // limitGrowth closes a session whose messages keep adding to an owner that has no memory left. It does so
 // through the log, so memory is never an input of the replica.
 func (a *admission) limitGrowth(room, session string, bytes int) {
-	b := a.config.Budget
+	b := a.env.Memory
 	if !b.Full() {
 		a.growth = nil
 		return

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/observe/overload"
 )
 
 const (

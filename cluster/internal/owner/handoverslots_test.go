@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/observe/overload"
 )
 
 // successor takes each partition after a while, or never if that is negative.

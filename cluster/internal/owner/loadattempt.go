@@ -2,7 +2,7 @@ package owner
 
 import (
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 // loadRoom is the job for a room that is not in memory. If there is no memory for the room, it discards what it
@@ -72,7 +72,7 @@ func (x *loadAttempt) reserve(stored int) error {
 	config := x.loader.config
 	bytes := max(1, budget.LoadedSize(stored, config.MaxDocumentBytes))
 	hasEnough := x.result.memory != nil && x.result.memory.bytes >= bytes
-	if config.Budget == nil || hasEnough {
+	if x.loader.env.Memory == nil || hasEnough {
 		return nil
 	}
 	x.freeMemory()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
 )
 
@@ -38,7 +38,7 @@ func TestFailingLoadHoldsNoMemory(t *testing.T) {
 	l.config.Store = fakeStore{load: func(reserve func(int) error) error { return cmp.Or(reserve(2<<20), io.EOF) }}
 	l.fetch([]string{"r"})
 	poll.Until(t, "the memory to be free between attempts", func() bool {
-		return l.redisAttempts.Load() > 1 && l.config.Memory.Reserved() == 0
+		return l.redisAttempts.Load() > 1 && l.env.Memory.Used(budget.Opening) == 0
 	})
 }
 

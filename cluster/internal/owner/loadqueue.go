@@ -10,7 +10,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/observe/overload"
 )
 
 // loadQueue decides which room a node reads and parses next, when many are to be loaded, as after a takeover. Rooms with

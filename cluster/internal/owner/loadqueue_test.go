@@ -13,7 +13,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/observe/overload"
 )
 
 // withTraffic returns the gauge of a node that has messages until the test ends, and keeps up with them.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 const (
@@ -65,28 +65,32 @@ type waitingLoad struct {
 func (w *waitingLoad) required() bool { return w.moderated.Load() || w.partition.urgent.Load() }
 
 func newMemoryQueue(c *Config, env *nodeenv.Env, demands func() []*partitionMemory) *memoryQueue {
-	return &memoryQueue{config: c, env: env, partitions: demands, woken: make(chan struct{}, 1), work: workClaims{budget: c.Budget, memory: c.Memory}}
+	return &memoryQueue{config: c, env: env, partitions: demands, woken: make(chan struct{}, 1), work: workClaims{budget: env.Memory}}
 }
 
 func (q *memoryQueue) wake() { flow.Wake(q.woken) }
 
 // tryReserve reserves memory for a room that will stay, or says why not. It does not wait.
-func (q *memoryQueue) tryReserve(bytes int) (*reservation, driver.Verdict) {
-	release, verdict := q.config.Memory.Reserve(q.config.Budget, bytes, func() int64 { return q.freeable().idle })
-	if verdict != driver.Granted {
-		return nil, verdict
-	}
-	return q.reservation(release, bytes), verdict
+func (q *memoryQueue) tryReserve(bytes int) (*reservation, error) {
+	return q.reserve(budget.Ask{Class: budget.Optional, Bytes: bytes, Freeing: func() int64 { return q.freeable().idle }})
 }
 
-// reservation returns the reservation for a room, which wakes the queue when it is freed.
-func (q *memoryQueue) reservation(release func(), bytes int) *reservation {
+// reserve returns the reservation for a room, which wakes the queue when it is freed.
+func (q *memoryQueue) reserve(ask budget.Ask) (*reservation, error) {
+	ask.For = budget.Opening
+	grant, err := q.env.Memory.Acquire(q.env.Ctx, ask)
+	if err != nil {
+		return nil, err
+	}
 	r := newReservation(func() {
-		release()
+		if ask.Class == budget.GoesAhead { // only a victim does, and one at a time
+			q.victim.Store(nil)
+		}
+		grant.Release()
 		q.wake()
 	})
-	r.bytes = bytes
-	return r
+	r.bytes, r.victim = ask.Bytes, ask.Class == budget.GoesAhead
+	return r, nil
 }
 
 // awaitMemory waits in the queue for the memory of a room. It fails only if the context ends.
@@ -168,7 +172,7 @@ func (q *memoryQueue) run(ctx context.Context) {
 func (q *memoryQueue) requestRecheck() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.config.Budget.Live() == 0 || time.Since(q.recheckedAt) < recheckValidity {
+	if q.env.Memory.Live() == 0 || time.Since(q.recheckedAt) < recheckValidity {
 		return false
 	}
 	q.recheckWanted.Store(true)
@@ -181,7 +185,7 @@ func (q *memoryQueue) recheck() {
 	if !q.recheckWanted.Load() {
 		return
 	}
-	q.config.Budget.Recheck()
+	q.env.Memory.Recheck()
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.recheckedAt = time.Now()
@@ -219,17 +223,16 @@ func (q *memoryQueue) dispatch() bool {
 	if len(queue) == 0 {
 		return !q.isEmpty()
 	}
-	b := q.config.Budget
 	total := q.freeable()
 	var refused []*waitingLoad
 	for _, w := range queue {
-		release, verdict := q.config.Memory.Reserve(b, w.bytes, func() int64 { return total.idle })
-		w.givingWay.Store(verdict == driver.Full && q.givesWay(w))
-		if verdict == driver.Granted {
-			q.grant(w, q.reservation(release, w.bytes))
+		r, err := q.reserve(budget.Ask{Class: budget.Optional, Bytes: w.bytes, Awaited: w.required(), Freeing: func() int64 { return total.idle }})
+		w.givingWay.Store(errors.Is(err, budget.ErrShort) && q.givesWay(w))
+		if err == nil {
+			q.grant(w, r)
 			continue
 		}
-		if verdict == driver.Busy {
+		if errors.Is(err, budget.ErrBusy) {
 			break
 		}
 		if !w.refused.Load() && q.collectGarbage() { // it may only be garbage
@@ -245,7 +248,7 @@ func (q *memoryQueue) dispatch() bool {
 		}
 	}
 	if len(refused) > 0 {
-		q.config.Memory.NoteRefusal(q.env.Log, q.env.Spelling, refused[0].room)
+		q.env.NoteRefusal(q.env.Log, refused[0].room)
 		q.loadOneAsVictim(refused, total)
 	}
 	q.triggerEvictions()
@@ -257,7 +260,7 @@ func (q *memoryQueue) collectGarbage() bool {
 	if time.Since(q.collectedAt) < minGCInterval {
 		return false
 	}
-	q.config.Budget.Collect()
+	q.env.Memory.Collect()
 	q.collectedAt = time.Now()
 	q.wake()
 	return true
@@ -288,7 +291,7 @@ func (q *memoryQueue) freeable() (freeable usage) {
 
 // triggerEvictions wakes the partitions that have rooms to evict, if memory is short.
 func (q *memoryQueue) triggerEvictions() {
-	if !q.config.Memory.IsShort(q.config.Budget) {
+	if !q.env.Memory.IsShort() {
 		return
 	}
 	for _, d := range q.partitions() {

@@ -46,7 +46,7 @@ func virtual(t *testing.T, test func(*testing.T, *tenure)) {
 	t.Helper()
 	o := offline(t)
 	synctest.Test(t, func(t *testing.T) {
-		test(t, testTenure(t, &nodeenv.Env{Ctx: t.Context(), Log: o.env.Log, Load: o.env.Load}, &o.config))
+		test(t, testTenure(t, &nodeenv.Env{Ctx: t.Context(), Log: o.env.Log, Env: o.env.Env}, &o.config))
 	})
 }
 

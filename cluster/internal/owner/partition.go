@@ -77,7 +77,7 @@ func (p *partition) run(c claimed) {
 	defer p.tasks.Wait()
 	defer p.cancel()
 	defer p.saver.checkTimer.Stop()
-	defer p.memory.weight.Set(p.config.Budget, driver.Footprint{})
+	defer p.memory.weight.Set(p.env.Memory, driver.Footprint{})
 	defer p.all.readers.remove(p.queue)
 	p.events.hooks.start()
 	if p.archive != nil && c.unknown == nil {

@@ -5,16 +5,15 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 // idlePartition runs a test in virtual time, with a partition that is not running.
 func idlePartition(t *testing.T, test func(*testing.T, *partition)) {
 	t.Helper()
 	virtual(t, func(t *testing.T, x *tenure) {
-		x.config.Budget, x.config.MaxDocumentBytes, x.config.Memory = budget.New(testLimit), testLimit, new(driver.RoomMemory)
+		x.env.Memory, x.config.MaxDocumentBytes = budget.New(testLimit), testLimit
 		p := newPartition(New(x.env, *x.config), 1, claimed{})
 		p.all.owned[1] = p
 		p.tasks.Go(func() { p.all.memoryQueue.run(p.ctx) })

@@ -57,7 +57,7 @@ func (r *reporter) report(id replog.ID, h replog.RoomEvent) {
 // violations counts the violations that the previous owner has not counted. Any goroutine may call it.
 func (r *reporter) violations(id replog.ID, room, author string, found []rules.Violation) {
 	if id.After(r.delivered) {
-		driver.NoteViolations(r.config.Rules, r.config.Journal, room, author, found)
+		driver.NoteViolations(r.config.Rules, r.env.Journal, room, author, found)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 )
 
 // restorer repairs a partition after Redis has rolled back to an earlier state, as when a lagging
@@ -57,7 +57,7 @@ func (r *restorer) restore() {
 	}
 	r.recordOwnership(cause, 0)
 	if rooms := len(r.replica.Rooms); rooms > 0 {
-		r.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: journal.RoomRestored, Subject: r.env.ID, Count: rooms})
+		r.env.Journal.Note(journal.Entry{Kind: journal.Node, Cause: journal.RoomRestored, Subject: r.env.ID, Count: rooms})
 	}
 }
 

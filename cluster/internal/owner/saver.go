@@ -58,7 +58,7 @@ func newSaver(t *tenure, rep *replog.Replica, log *logState, rooms *residentRoom
 	return s
 }
 
-// unsaved estimates the bytes in a room's changed pages. It stops counting above limit.
+// unsaved estimates the bytes in a room's changed slabs. It stops counting above limit.
 func unsaved(r *replog.RoomReplica, limit int) int {
 	last, _ := r.Stored.(*checkpoint.Stored)
 	return last.Unsaved(r.State.Document(), limit)
@@ -162,7 +162,7 @@ func (s *saver) storeRoom(x *saveResult, name string) bool {
 		nodeenv.Observe(s.config.Counts.Saving, time.Since(began))
 		s.config.Counts.Saves.Add(1)
 		s.config.Counts.SaveTime.Add(int64(time.Since(began)))
-		s.config.Journal.Saved(name, time.Since(began), nil)
+		s.env.Journal.Saved(name, time.Since(began), nil)
 		x.stored[name] = stored
 		s.archive.Stored(name, c)
 		return true
@@ -175,7 +175,7 @@ func (s *saver) storeRoom(x *saveResult, name string) bool {
 		s.refused(err)
 	case s.ctx.Err() == nil:
 		s.config.Counts.SaveFailures.Add(1)
-		s.config.Journal.Saved(name, time.Since(began), err)
+		s.env.Journal.Saved(name, time.Since(began), err)
 		s.env.Log.Warn("a room cannot be saved; its changes are in the log, and the save will be retried", "room", name, "error", err)
 	}
 	return false

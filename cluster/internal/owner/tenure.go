@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 )
 
 // phase is what a partition is doing. It only moves down this list, except that a failed release
@@ -69,7 +69,7 @@ func (t *tenure) IsFenced() bool                       { return t.fenced.Load() 
 
 // recordOwnership records a change of ownership in the journal.
 func (t *tenure) recordOwnership(cause string, took time.Duration) {
-	t.config.Journal.Note(journal.Entry{Kind: journal.Ownership, Cause: cause, Partitions: []int{t.number}, Seconds: took.Seconds()})
+	t.env.Journal.Note(journal.Entry{Kind: journal.Ownership, Cause: cause, Partitions: []int{t.number}, Seconds: took.Seconds()})
 }
 
 // fence ends the partition without further output, because another node owns it.

@@ -49,7 +49,7 @@ type roomUsage struct {
 
 // reportUsage reports the rooms' current size to the budget, and publishes it for the memory queue.
 func (a *admission) reportUsage() {
-	if a.config.Budget == nil {
+	if a.env.Memory == nil {
 		return
 	}
 	maps.DeleteFunc(a.victims, func(name string, _ time.Time) bool {
@@ -69,7 +69,7 @@ func (a *admission) reportUsage() {
 		}
 		u.rooms = append(u.rooms, roomUsage{partition: &a.shared, name: r.Name, bytes: bytes, open: r.InUse && !victim, away: r.Away})
 	}
-	a.weight.Set(a.config.Budget, all)
+	a.weight.Set(a.env.Memory, all)
 	a.shared.usage.Store(u)
 }
 

@@ -6,9 +6,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -30,15 +29,15 @@ const (
 // loadOneAsVictim lets a refused room into memory for a moment, so that its partition's log can be trimmed. Victims
 // share what is left until the budget is full. A larger one goes alone, up to the limit.
 func (q *memoryQueue) loadOneAsVictim(refused []*waitingLoad, total usage) {
-	b := q.config.Budget
-	if q.config.Memory.Reserved() > 0 { // the actual size of those rooms is not known yet
+	b := q.env.Memory
+	if q.env.Memory.Used(budget.Opening) > 0 { // the actual size of those rooms is not known yet
 		return
 	}
 	at := slices.IndexFunc(refused, func(w *waitingLoad) bool {
 		if w.required() {
 			return !w.givingWay.Load()
 		}
-		fits := driver.OverLimit(b, w.bytes) == 0 && (total.victims == 0 || b.Fits(w.bytes))
+		fits := b.OverLimit(w.bytes) == 0 && (total.victims == 0 || b.Fits(w.bytes))
 		return fits && time.Since(w.refusedAt) >= victimDelay
 	})
 	if at < 0 {
@@ -48,13 +47,8 @@ func (q *memoryQueue) loadOneAsVictim(refused []*waitingLoad, total usage) {
 	if w.required() && !q.makeSpace(w, total) {
 		return
 	}
-	release := q.config.Memory.Force(b, w.bytes)
+	r, _ := q.reserve(budget.Ask{Class: budget.GoesAhead, Bytes: w.bytes})
 	q.victim.Store(w)
-	r := q.reservation(func() {
-		q.victim.CompareAndSwap(w, nil)
-		release()
-	}, w.bytes)
-	r.victim = true
 	q.grant(w, r)
 }
 
@@ -74,8 +68,8 @@ func (q *memoryQueue) givesWay(w *waitingLoad) bool {
 // makeSpace reports whether a required load may begin. If it would exceed the limit, the largest open rooms become
 // victims. It goes ahead regardless only if no memory can be freed.
 func (q *memoryQueue) makeSpace(w *waitingLoad, total usage) bool {
-	over := driver.OverLimit(q.config.Budget, w.bytes)
-	if over == 0 || q.config.Budget.Excess() == 0 { // rooms are closed only while memory is scarce
+	over := q.env.Memory.OverLimit(w.bytes)
+	if over == 0 || q.env.Memory.Excess() == 0 { // rooms are closed only while memory is scarce
 		return true
 	}
 	var open []roomUsage
@@ -132,7 +126,7 @@ func (a *admission) closeVictims() (unsaved bool) {
 			a.env.Log.Warn("closing a room's sessions to load a room that cannot wait; add nodes or raise the memory limit", "room", name)
 		}
 	}
-	if a.config.Budget.Excess() == 0 { // the edges no longer request admission, so a victim's clients would rejoin immediately
+	if a.env.Memory.Excess() == 0 { // the edges no longer request admission, so a victim's clients would rejoin immediately
 		clear(a.victims)
 	}
 	for name, closedAt := range a.victims {

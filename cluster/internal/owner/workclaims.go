@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 // maxWorkClaims bounds a node's claims, each of which is for more than a megabyte.
@@ -18,7 +18,6 @@ const maxWorkClaims = 1024
 // so a claim that needs time is pursued in the background while its edge asks again. It is safe for concurrent use.
 type workClaims struct {
 	budget *budget.Budget
-	memory *driver.RoomMemory
 	tasks  sync.WaitGroup // one for each claim
 
 	mu     sync.Mutex
@@ -66,7 +65,7 @@ func (w *workClaims) answer(edge string, c replog.WorkClaim) replog.WorkAnswer {
 	if never, ok := errors.AsType[*budget.TooLargeError](claim.err); ok {
 		return replog.WorkAnswer{Need: never.Need, Limit: never.Limit}
 	}
-	w.memory.NoteShortage() // idle rooms leave before the next try
+	w.budget.NoteShortage() // idle rooms leave before the next try
 	return replog.WorkAnswer{Short: true}
 }
 
@@ -77,7 +76,8 @@ func (w *workClaims) beginLocked(key workClaimKey, c replog.WorkClaim) *workClai
 		w.claims = map[workClaimKey]*workClaim{}
 	}
 	w.claims[key] = claim
-	release, err := w.budget.TryReserve(c.Held, c.More)
+	ask := budget.Ask{Class: budget.Optional, For: budget.Work, Bytes: c.More, Held: c.Held}
+	grant, err := w.budget.Acquire(ctx, ask)
 	waits := errors.Is(err, budget.ErrShort)
 	if !waits {
 		claim.err = err
@@ -85,13 +85,12 @@ func (w *workClaims) beginLocked(key workClaimKey, c replog.WorkClaim) *workClai
 	}
 	w.tasks.Go(func() {
 		if waits {
-			release, claim.err = w.budget.Reserve(ctx, c.Held, c.More)
+			ask.Class = budget.Refusable
+			grant, claim.err = w.budget.Acquire(ctx, ask)
 			close(claim.decided)
 		}
 		<-ctx.Done()
-		if release != nil {
-			release()
-		}
+		grant.Release()
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		delete(w.claims, key)

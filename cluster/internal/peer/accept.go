@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/internal/transport/rawtcp"
 )
 
 // maxIncoming limits a node's incoming connections.

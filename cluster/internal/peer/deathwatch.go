@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/internal/transport/rawtcp"
 	"github.com/weftsync/weft/room"
 )
 

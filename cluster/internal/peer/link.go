@@ -19,7 +19,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/internal/transport/rawtcp"
 )
 
 const (

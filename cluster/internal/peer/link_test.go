@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/internal/transport/rawtcp"
 )
 
 func knows(text string) func(context.Context) ([]byte, error) {

@@ -15,7 +15,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
+	"github.com/weftsync/weft/internal/observe/journal"
 )
 
 // HeadroomConfig configures a [Headroom]. All fields but StalledAfter are required.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/journal"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/observe/journal"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 // Server is one Redis server. Before a write that needs memory, callers check whether it is full.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 // Usage estimates what some of a server's memory holds, in bytes.

@@ -7,7 +7,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/redisx"
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
 )
 
 // RefuseVolatile returns an error that wraps ErrUnfit if a master says that it has neither an append-only file nor a replica.

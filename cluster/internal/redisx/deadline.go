@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/internal/transport/rawtcp"
 )
 
 // steadyConn is a Redis connection that gives large transfers the time they need. The library sets

@@ -81,8 +81,8 @@ func (b *Backlog) Version() int {
 	return version
 }
 
-// budget returns how many bytes a save may write now.
-func (b *Backlog) budget(now time.Time) int { return saveBudget(b.bytes, now.Sub(b.since), b.limit) }
+// quota returns how many bytes a save may write now.
+func (b *Backlog) quota(now time.Time) int { return saveQuota(b.bytes, now.Sub(b.since), b.limit) }
 
 // busy reports whether the log is short and still growing, so that a later save is worth more.
 func (b *Backlog) busy(now time.Time, interval time.Duration) bool {
@@ -91,4 +91,4 @@ func (b *Backlog) busy(now time.Time, interval time.Duration) bool {
 }
 
 // mustTrim reports whether the log is so long or old that it is trimmed regardless of cost.
-func (b *Backlog) mustTrim(now time.Time) bool { return b.bytes > 0 && b.budget(now) == math.MaxInt }
+func (b *Backlog) mustTrim(now time.Time) bool { return b.bytes > 0 && b.quota(now) == math.MaxInt }

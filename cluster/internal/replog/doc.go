@@ -42,7 +42,7 @@
 //
 // # When to save
 //
-// Between checkpoints the log is the source of truth. A checkpoint writes whole pages of 16 keys, so small
+// Between checkpoints the log is the source of truth. A checkpoint writes whole slabs of 16 keys, so small
 // edits scattered over a large room would cost a hundred times their size. Every two seconds the owner adds
 // up the bytes that the changed rooms would write. It stores them only if the total is at most 4 times the
 // log's size plus 32 bytes per second of the log's age, or if the log has reached a quarter of its limit (8

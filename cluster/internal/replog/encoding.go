@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/internal/varint"
 	"github.com/weftsync/weft/internal/wire"
+	"github.com/weftsync/weft/internal/wire/varint"
 )
 
 // Batches, bundles and checkpoints are sequences of bytes, unsigned varints and texts. A text is a varint with its length,

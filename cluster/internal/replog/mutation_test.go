@@ -30,7 +30,7 @@ var mutations = []mutation{
 	{"receipts", "replog/receiver.go", "o.ID.After(x.newest)", "false"},
 
 	{"trim bound", "replog/saving.go", "len(names) == len(rep.Changed())", "true"},
-	{"save budget", "replog/schedule.go", "cost > budget", "false"},
+	{"save quota", "replog/schedule.go", "cost > quota", "false"},
 	{"save of a long log", "replog/schedule.go", "log >= bound/longLogDivisor", "false"},
 	{"save of an old log", "replog/schedule.go", "age >= oldLog", "false"},
 	{"save to restore", "replog/schedule.go", "r.Immediate || restore", "r.Immediate"},

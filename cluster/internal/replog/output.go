@@ -2,7 +2,7 @@ package replog
 
 import (
 	"github.com/weftsync/weft/internal/engine/output"
-	"github.com/weftsync/weft/internal/span"
+	"github.com/weftsync/weft/internal/observe/trace"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 )
@@ -69,7 +69,7 @@ type Reply struct {
 }
 
 // Trace returns the trace of the output's edit, which is the same at the owner and at every edge.
-func (o *Output) Trace() span.Trace { return span.Of(o.Room, o.timestamp, o.ID.MS) }
+func (o *Output) Trace() trace.ID { return trace.IDOf(o.Room, o.timestamp, o.ID.MS) }
 
 // NotLoaded is the Answer of a [Reply] that is not Found because the room cannot be loaded.
 const NotLoaded = "null"

@@ -17,6 +17,14 @@ import (
 // Rooms do not wait for each other. Items for a room that is being loaded are applied once it is in
 // memory.
 //
+// Two things can go wrong, and each has a few fields here:
+//
+//   - Redis may lose its latest entries, as in a failover. That is a loss. Clients may have seen what those entries did, so
+//     after a loss the rooms skip to timestamps that cannot have been issued. An owner that still has such rooms saves them
+//     again, which is a restore. If it is replaced before that, the stretch of the log that nobody can rebuild is a [Void].
+//   - An item may make the engine panic, or kill the process. Each attempt to apply it is a try, and after a few it is
+//     skipped.
+//
 // Other packages may read the exported fields, but change them only through methods.
 type Replica struct {
 	// Rooms are those in memory, by name.
@@ -54,7 +62,7 @@ type Replica struct {
 	recordsEntries bool
 	// lastRecorded is the last entry that it has told its source about.
 	lastRecorded ID
-	// trying is the item that is being applied, or nil.
+	// trying is the item that is being applied, or nil. A watchdog reads it, to count a try if the engine hangs.
 	trying atomic.Pointer[Trying]
 
 	// A temporary replica recomputes only some rooms. It ignores all but onlyRoom, if that is set, and skippedRooms.
@@ -112,7 +120,7 @@ func (rep *Replica) Apply(id ID, b *Batch) ([]Output, Verdict) {
 	if b.Lossy {
 		rep.noteLoss(id)
 	}
-	rep.enterVoids(id)
+	rep.enterVoids(id) // each is a loss too
 	b.lastLoss = rep.Lost
 	mark := rep.Edges[b.Edge]
 	switch {

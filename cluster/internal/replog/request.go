@@ -3,10 +3,10 @@ package replog
 import (
 	"encoding/json"
 
+	"github.com/weftsync/weft/internal/driver/search"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/request"
-	"github.com/weftsync/weft/internal/search"
 )
 
 // applyRequest executes a request that comes from a backend or from a node, and not from a session. An [ItemPeek] counts as

@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/flow"
 )
 
-// Between checkpoints the log is the record. A checkpoint may write whole pages for a few bytes of
+// Between checkpoints the log is the record. A checkpoint may write whole slabs for a few bytes of
 // log, so one is taken only when the log has grown enough to justify the cost, or has become long
 // or old.
 const (
@@ -28,7 +28,7 @@ const (
 	busyEntries   = 16
 	busyIntervals = 3
 	busyLog       = 32 << 10
-	// The approximate bytes that a save writes in addition to pages, per room and per session.
+	// The approximate bytes that a save writes in addition to slabs, per room and per session.
 	perSave         = 512
 	perSavedSession = 32
 	// A failed save is retried after minSaveBackoff, or the save interval if that is shorter.
@@ -37,8 +37,8 @@ const (
 	maxSaveBackoff = 30 * time.Second
 )
 
-// saveBudget returns how many bytes checkpoints may write, given the log's size, age and limit.
-func saveBudget(log int, age time.Duration, bound int) int {
+// saveQuota returns how many bytes checkpoints may write, given the log's size, age and limit.
+func saveQuota(log int, age time.Duration, bound int) int {
 	if log >= bound/longLogDivisor || age >= oldLog {
 		return math.MaxInt
 	}
@@ -53,7 +53,7 @@ func saveBackoff(interval time.Duration, failures int) time.Duration {
 // SaveSchedule decides when an owner saves which rooms.
 type SaveSchedule struct {
 	Interval time.Duration // between checks whether a save is due
-	// Unsaved estimates the bytes in a room's changed pages. It may stop counting above limit.
+	// Unsaved estimates the bytes in a room's changed slabs. It may stop counting above limit.
 	Unsaved func(r *RoomReplica, limit int) int
 	// Idle reports whether a room is saved whatever it costs: it could then be evicted, or archived.
 	Idle func(room string) bool
@@ -103,21 +103,21 @@ func (s *SaveSchedule) Plan(rep *Replica, r SaveRequest, now time.Time) SavePlan
 	if r.Immediate || restore {
 		return SavePlan{Due: true, Rooms: changed}
 	}
-	budget := r.Log.budget(now)
+	quota := r.Log.quota(now)
 	if !r.Rewrite && r.Log.busy(now, s.Interval) {
-		budget = 0
+		quota = 0
 	}
 	cost := perSave
 	var idle []string
 	for _, name := range changed {
-		if cost <= budget {
-			cost += s.Cost(rep.Rooms[name], budget-cost)
+		if cost <= quota {
+			cost += s.Cost(rep.Rooms[name], quota-cost)
 		}
 		if s.Idle(name) {
 			idle = append(idle, name)
 		}
 	}
-	if cost > budget {
+	if cost > quota {
 		return SavePlan{Due: len(idle) > 0, Rooms: idle}
 	}
 	return SavePlan{Due: true, Rooms: changed}

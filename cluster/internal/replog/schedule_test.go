@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestSaveBudget(t *testing.T) {
+func TestSaveQuota(t *testing.T) {
 	const bound = 32 << 20
 	for name, c := range map[string]struct {
 		cost, log int
@@ -21,7 +21,7 @@ func TestSaveBudget(t *testing.T) {
 		"the same an hour later":          {cost: 120 << 20, log: 150, age: time.Hour, want: true},
 		"nothing but entries without use": {cost: 0, log: 150, want: true},
 	} {
-		if got := c.cost <= saveBudget(c.log, c.age, bound); got != c.want {
+		if got := c.cost <= saveQuota(c.log, c.age, bound); got != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -34,7 +34,7 @@ func rollingRestarts(r *rand.Rand) map[string][][]string {
 }
 
 // How many of the partitions move in a rolling restart of three nodes:
-// the chart's README has these figures. `go test -run RingMovesInARollingRestart -v`
+// doc.go has these figures. `go test -run RingMovesInARollingRestart -v`
 // shows them.
 func TestRingMovesInARollingRestart(t *testing.T) {
 	const restarts = 50

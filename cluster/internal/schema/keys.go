@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weftsync/weft/internal/roomkey"
+	"github.com/weftsync/weft/cluster/internal/roomkey"
 )
 
 // DefaultPrefix begins every key unless another prefix is configured.
@@ -170,7 +170,7 @@ func (k Keys) RequestedState(node string) string { return k.Prefix + "requested:
 
 // Events is a stream of notable events from all nodes: e, see [journal.Entry].
 //
-// [journal.Entry]: https://pkg.go.dev/github.com/weftsync/weft/internal/journal#Entry
+// [journal.Entry]: https://pkg.go.dev/github.com/weftsync/weft/internal/observe/journal#Entry
 func (k Keys) Events() string { return k.Prefix + "events" }
 
 // Tracing is a sorted set: traced room → when tracing ends, in ms on the lease clock.

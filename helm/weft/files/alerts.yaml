@@ -164,7 +164,7 @@
     summary: 'A Weft node cannot reach port 7947 on a peer: if that peer dies, its rooms stall until its lease expires.'
     runbook_url: '{{ .runbook }}#weftpeerunreachable'
 - alert: WeftRulesBroken
-  expr: sum by (namespace, rule) (increase(weft_rule_violations_total{rule!~"oldestBuild|role|lock|identity", {{ .ours }} }[10m])) > 0
+  expr: sum by (namespace, rule) (increase(weft_rule_violations_total{rule!~"oldestBuild|role|lock|identity|author", {{ .ours }} }[10m])) > 0
   for: 15m
   labels:
     severity: warning

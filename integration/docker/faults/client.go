@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 const (

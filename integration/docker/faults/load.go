@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // LoadConfig describes a Load.

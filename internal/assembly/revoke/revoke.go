@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room"
 )
 
@@ -22,19 +23,6 @@ const (
 	Subject = "subject:"
 	Client  = "clientId:"
 )
-
-// Memos stores small strings by name. They are shared by all nodes and outlive any one node.
-// [store.File] and [cluster.Node] implement it. If an implementation has a method Now() time.Time,
-// revocations expire by that clock.
-//
-// [store.File]: https://pkg.go.dev/github.com/weftsync/weft/store#File
-// [cluster.Node]: https://pkg.go.dev/github.com/weftsync/weft/cluster#Node
-type Memos interface {
-	// Memos returns all memos and their version. The map is nil if the version equals known.
-	Memos(ctx context.Context, known string) (memos map[string]string, version string, err error)
-	// SetMemo stores a memo; an empty text removes it.
-	SetMemo(ctx context.Context, name, text string) error
-}
 
 // ErrTooMany is returned when the maximum number of revocations is reached.
 var ErrTooMany = errors.New("the limit of 10,000 revocations is reached; no more can be added until some expire")
@@ -47,7 +35,7 @@ const maxRevocations = 10_000
 // that knows of a revocation, or that one was lifted, rewrites the record if it is missing. If two
 // records conflict, the later one wins.
 type List struct {
-	memos Memos
+	memos storage.Memos
 	now   func() time.Time // the clock shared by all nodes, if the memos have one
 
 	readMu  sync.Mutex // serializes reads, so that an older result cannot arrive last
@@ -77,8 +65,9 @@ const (
 
 func (r revocation) isActive(now time.Time) bool { return !r.Back && r.Until.After(now) }
 
-// New returns a list stored in memos. If memos is nil, the list is not persisted.
-func New(memos Memos) *List {
+// New returns a list stored in memos. If memos is nil, the list is not persisted. If it has a method
+// Now() time.Time, revocations expire by that clock.
+func New(memos storage.Memos) *List {
 	l := &List{memos: memos, now: time.Now, known: map[string]revocation{}}
 	if fakeMemos, ok := memos.(interface{ Now() time.Time }); ok {
 		l.now = fakeMemos.Now

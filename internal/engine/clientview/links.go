@@ -121,7 +121,7 @@ func linksToAny(f wire.Field, entities map[string]bool) bool {
 
 // createdAfter returns the entities of which a component was created after since.
 func createdAfter(components document.Components, since float64) (entities map[string]bool) {
-	for c := range components.OnPagesAfter(since) {
+	for c := range components.OnSlabsAfter(since) {
 		if c.IsLive() && c.CreatedAfter(since) {
 			entities = patch.WithEntity(entities, c.Key)
 		}

@@ -166,7 +166,7 @@ func (v *View) CaughtUp(w *patch.Write, agreed float64) document.Parts {
 	if !v.isReturningBrowser(agreed) || v.session.InlineDiffsLeft() < 0 {
 		return nil
 	}
-	return v.room.danglingAfter(v.room.doc.Components().OnPagesAfter(w.Since))
+	return v.room.danglingAfter(v.room.doc.Components().OnSlabsAfter(w.Since))
 }
 
 // isReturningBrowser reports whether a reconnecting session is a browser that already has a state of the room.

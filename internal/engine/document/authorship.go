@@ -62,7 +62,7 @@ func (a *Authors) AddNew(d *Document, l *wire.List, writer string) {
 		if p.Exists == wire.Updates {
 			continue
 		}
-		if _, known := d.index[string(p.Key)]; known {
+		if _, known := d.position(p.Key); known {
 			continue
 		}
 		entity, ok := patch.EntityOf(string(p.Key))
@@ -103,11 +103,11 @@ func (d *Document) writableAuthor(at uint32, timestamp int64) *Component {
 	if c.packed == "" {
 		return d.writable(at, true, nil, timestamp)
 	}
-	p := d.writablePage(int(at/pageLen), timestamp)
+	p := d.writableSlab(int(at/slabLen), timestamp)
 	p.savedMemory -= componentMemory
 	d.savedMemory -= componentMemory
-	p.components[at%pageLen] = new(*c)
-	return p.components[at%pageLen]
+	p.components[at%slabLen] = new(*c)
+	return p.components[at%slabLen]
 }
 
 // AuthorsIn returns the authors of another state of the room that differ from those of d. Unless they are to
@@ -158,8 +158,8 @@ func newAuthorLister() appendComponents {
 
 // appendAuthors appends the member "authors" to an object that has other members, unless no entity has an
 // author. each must pass all components to the function that it is given.
-func appendAuthors(b []byte, pages Components, each func([]byte, appendComponents) []byte) []byte {
-	for c := range pages.All() {
+func appendAuthors(b []byte, slabs Components, each func([]byte, appendComponents) []byte) []byte {
+	for c := range slabs.All() {
 		if c.author != NoAuthor {
 			return append(each(append(b, `,"authors":{`...), newAuthorLister()), '}')
 		}
@@ -168,10 +168,10 @@ func appendAuthors(b []byte, pages Components, each func([]byte, appendComponent
 }
 
 // appendAllAuthors is appendAuthors for a text that is held in memory.
-func appendAllAuthors(b []byte, pages Components) []byte {
-	return appendAuthors(b, pages, func(b []byte, add appendComponents) []byte {
+func appendAllAuthors(b []byte, slabs Components) []byte {
+	return appendAuthors(b, slabs, func(b []byte, add appendComponents) []byte {
 		first := true
-		for _, p := range pages {
+		for _, p := range slabs {
 			b, first = add(b, p.components, first)
 		}
 		return b

@@ -29,7 +29,7 @@ type Edit struct {
 // components from the list, because a client would let such an update undo the deletion. It returns false if a
 // delta is rejected, in which case the document must be rolled back; see [Document.MayExceed].
 func (d *Document) Commit(e *Edit) bool {
-	before, first, pages := d.timestamp, d.Len(), len(d.pages)
+	before, first, slabs := d.timestamp, d.Len(), len(d.slabs)
 	d.noteWriteTime(e.Now, e.TombstoneTTL)
 	d.timestamp, d.updatedDead, d.updatedUnknown = d.Next(), false, false
 	d.Journal.beginChange()
@@ -48,8 +48,8 @@ func (d *Document) Commit(e *Edit) bool {
 	}
 	d.changed = e.Now
 	d.undelete()
-	d.packNewPages(pages)
-	d.packNextPage()
+	d.packNewSlabs(slabs)
+	d.packNextSlab()
 	return true
 }
 
@@ -70,7 +70,7 @@ func (d *Document) apply(entries wire.ComponentPatches, timestamp int64) bool {
 	isBulk, flips := len(entries) >= bulkEntries && !d.presence, false
 	for i := range entries {
 		p := &entries[i]
-		at, known := d.index[string(p.Key)]
+		at, known := d.position(p.Key)
 		was := absent
 		if known {
 			was = d.at(at).kind
@@ -106,12 +106,12 @@ func (d *Document) apply(entries wire.ComponentPatches, timestamp int64) bool {
 		if !c.merge(d, p.Fields, timestamp) {
 			return false
 		}
-		if isBulk && revives { // these come in any order, so their pages are complete only at the end
+		if isBulk && revives { // these come in any order, so their slabs are complete only at the end
 			c.pack()
 		}
 	}
 	if isBulk && flips {
-		d.packPagesOf(timestamp)
+		d.packSlabsOf(timestamp)
 	}
 	return true
 }
@@ -140,7 +140,8 @@ func (d *Document) ResendWhole(list []byte, keys []string) []byte {
 		if d.Live([]byte(key)) == nil {
 			continue
 		}
-		c := d.writable(d.index[key], true, nil, d.timestamp)
+		at, _ := d.positionOf(key)
+		c := d.writable(at, true, nil, d.timestamp)
 		c.set(d, &patch.ExistsTrue, d.timestamp)
 		for i := range c.Len() {
 			c.change(d, i, d.timestamp).Timestamp = d.timestamp

@@ -6,12 +6,12 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 	"github.com/weftsync/weft/internal/wire"
 )
 
 // Component is one key of a document: its fields, and when each was written. Other packages only read the
-// components of a document.
+// components of a document. A pointer that a packed component can have must be among its [referents].
 type Component struct {
 	epoch     uint64
 	Key       string // canonical JSON string

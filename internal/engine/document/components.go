@@ -8,13 +8,13 @@ import (
 )
 
 // Components is the components and tombstones of a document or a snapshot, in order.
-type Components []*page
+type Components []*slab
 
 // ComponentsOf returns the components of a snapshot.
-func ComponentsOf(s *Snapshot) Components { return s.pages }
+func ComponentsOf(s *Snapshot) Components { return s.slabs }
 
 // All yields every component and tombstone.
-func (cs Components) All() iter.Seq[*Component] { return cs.OnPagesAfter(NoTimestamp - 1) }
+func (cs Components) All() iter.Seq[*Component] { return cs.OnSlabsAfter(NoTimestamp - 1) }
 
 // Live yields the components that exist.
 func (cs Components) Live() iter.Seq[*Component] {
@@ -27,9 +27,9 @@ func (cs Components) Live() iter.Seq[*Component] {
 	}
 }
 
-// OnPagesAfter yields every component that was written after since, and also the other components of its page.
+// OnSlabsAfter yields every component that was written after since, and also the other components of its slab.
 // It yields nothing if since is NaN.
-func (cs Components) OnPagesAfter(since float64) iter.Seq[*Component] {
+func (cs Components) OnSlabsAfter(since float64) iter.Seq[*Component] {
 	return func(yield func(*Component) bool) {
 		for _, p := range cs {
 			if float64(p.latest) > since {
@@ -45,7 +45,7 @@ func (cs Components) OnPagesAfter(since float64) iter.Seq[*Component] {
 
 // WrittenAfter reports whether anything was written after since.
 func (cs Components) WrittenAfter(since float64) bool {
-	return slices.ContainsFunc(cs, func(p *page) bool { return float64(p.latest) > since })
+	return slices.ContainsFunc(cs, func(p *slab) bool { return float64(p.latest) > since })
 }
 
 // TombstoneMemory estimates the memory of the components that do not exist, in bytes.
@@ -88,26 +88,31 @@ func (m *Missed) sinceFor(c *Component) float64 {
 
 // AppendDiff appends a patch with the changes that a client has missed, and reports whether it has any entry.
 func (cs Components) AppendDiff(b []byte, m Missed) (_ []byte, some bool) {
+	return cs.StreamDiff(b, m, func(b []byte) []byte { return b })
+}
+
+// StreamDiff is [Components.AppendDiff]. After each entry, spill may take text out of the buffer.
+func (cs Components) StreamDiff(b []byte, m Missed, spill func([]byte) []byte) (_ []byte, some bool) {
 	b = append(b, '{')
-	for c := range cs.OnPagesAfter(m.Since) {
+	for c := range cs.OnSlabsAfter(m.Since) {
 		if !c.deletedBy(m.Expired) {
 			var added bool
 			b, added = c.appendDiff(b, m.sinceFor(c), !some, c.kind == live && m.AsUpdates[c.Key])
-			some = some || added
+			b, some = spill(b), some || added
 		}
 	}
 	return append(b, '}'), some
 }
 
 // DiffSize estimates the bytes written after since, and may overestimate. It adds up the fields,
-// because pages differ widely in size and only one of a component's hundred thousand fields may
-// have changed. If every page changed, as for a new client, the document's size saves that work.
+// because slabs differ widely in size and only one of a component's hundred thousand fields may
+// have changed. If every slab changed, as for a new client, the document's size saves that work.
 func DiffSize(s *Snapshot, since float64) (size int) {
-	const fewPages = 8 // a document this small is always sized field by field
-	if len(s.pages) > fewPages && !slices.ContainsFunc(s.pages, func(p *page) bool { return !(float64(p.latest) > since) }) {
+	const fewSlabs = 8 // a document this small is always sized field by field
+	if len(s.slabs) > fewSlabs && !slices.ContainsFunc(s.slabs, func(p *slab) bool { return !(float64(p.latest) > since) }) {
 		return s.size
 	}
-	for c := range s.pages.OnPagesAfter(since) {
+	for c := range s.slabs.OnSlabsAfter(since) {
 		size += c.sizeAfter(since)
 	}
 	return size
@@ -116,7 +121,7 @@ func DiffSize(s *Snapshot, since float64) (size int) {
 // WrapLive returns an object that has the live components, between a head and a tail.
 func WrapLive(s *Snapshot, head, tail string) []byte {
 	size := len(head) + len("{}") + len(tail)
-	for c := range s.pages.Live() {
+	for c := range s.slabs.Live() {
 		size += len(c.Key) + len(`:{"_exists":true},`) + int(c.size) - c.Len()*(PerField-len(",:"))
 	}
 	b := append(make([]byte, 0, size), head+"{"...)
@@ -131,5 +136,5 @@ func WrapLive(s *Snapshot, head, tail string) []byte {
 
 // LiveJSON returns a snapshot's JSON with only the live components of s and their authors.
 func LiveJSON(s *Snapshot) []byte {
-	return WrapLive(s, `{"timestamp":0,"state":`, string(appendAllAuthors(nil, s.pages))+"}")
+	return WrapLive(s, `{"timestamp":0,"state":`, string(appendAllAuthors(nil, s.slabs))+"}")
 }

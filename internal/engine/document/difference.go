@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 )
 
 // Difference returns a list of patches that turns the document from into the document
@@ -115,7 +115,7 @@ func (s *Snapshot) Since(earlier *Snapshot) json.RawMessage {
 	if !s.Follows(earlier.timestamp) {
 		return Difference(earlier, s)
 	}
-	patches, some := s.pages.AppendDiff([]byte("["), Missed{Since: float64(earlier.timestamp)})
+	patches, some := s.slabs.AppendDiff([]byte("["), Missed{Since: float64(earlier.timestamp)})
 	if !some {
 		return []byte("[]")
 	}

@@ -7,8 +7,9 @@
 // Its components change otherwise only through [Document.ResendWhole] and lifecycle.go.
 //
 //	document.go, component.go, fields.go   the copy-on-write storage, and reading it
+//	positions.go                           where each key is
 //	packed.go, packing.go                  unchanged components, which stay as bytes
-//	pagecodec.go                           the binary pages that a cluster stores
+//	slabcodec.go                           the binary slabs that a cluster stores
 //	commit.go, savepoint.go                applying patches, and rolling them back
 //	lifecycle.go                           importing, deleting and erasing a whole room
 //	index.go, links.go, authorship.go      entities, the links between them, and their authors

@@ -10,13 +10,13 @@ import (
 // Document is what a room's clients edit: components by key, with a timestamp for every field. It
 // is not safe for concurrent use; a [Snapshot] of it is.
 //
-// Components are stored in pages, in the order their keys first appeared, and are never removed: a
-// deleted component leaves a tombstone. The page is the unit of sharing. A snapshot references the
-// current pages, and the document copies a page, component or array before changing one that a
-// snapshot might see. A snapshot therefore costs one pointer per pageLen keys, however large the
-// document is, and a room keeps running while its snapshot is saved or sent. Each page records its
+// Components are stored in slabs, in the order their keys first appeared, and are never removed: a
+// deleted component leaves a tombstone. The slab is the unit of sharing. A snapshot references the
+// current slabs, and the document copies a slab, component or array before changing one that a
+// snapshot might see. A snapshot therefore costs one pointer per slabLen keys, however large the
+// document is, and a room keeps running while its snapshot is saved or sent. Each slab records its
 // latest timestamp, so changes after a given timestamp can be found without scanning the other
-// pages.
+// slabs.
 type Document struct {
 	Gaps    meta.Gaps
 	Noticed meta.NoticeMark
@@ -31,13 +31,13 @@ type Document struct {
 	record        *meta.Record // nil if none
 	receiptsOnly  receiptsOnlyChange
 	epoch         uint64 // data from this epoch may be changed in place; see Snapshot
-	index         map[string]uint32
-	pages         Components
-	shared        []*page // the last snapshot's pages; nil if they have changed since
+	index         positions
+	slabs         Components
+	shared        []*slab // the last snapshot's slabs; nil if they have changed since
 	size          int     // approximate JSON size in bytes
 	memory        int     // approximate memory use in bytes
-	savedMemory   int     // how much less it takes because pages are packed
-	nextToPack    int     // a page's number
+	savedMemory   int     // how much less it takes because slabs are packed
+	nextToPack    int     // a slab's number
 	names         map[string]string
 	presence      bool // keeps no timestamps, and tombstones keep no field names
 	owner         *owner
@@ -56,8 +56,8 @@ type Document struct {
 }
 
 const (
-	// pageLen is small because a checkpoint rewrites a whole page for each edit.
-	pageLen = 16
+	// slabLen is small because a checkpoint rewrites a whole slab for each edit.
+	slabLen = 16
 	// PerField is a field's approximate JSON size, excluding its value and the two copies of its
 	// name.
 	PerField = 16
@@ -68,18 +68,18 @@ const (
 	memoryPerKey, memoryPerField, memoryPerIndexed = 112, 56, 40
 )
 
-type page struct {
+type slab struct {
 	epoch      uint64
-	latest     int64 // timestamp of the last change to the page
+	latest     int64 // timestamp of the last change to the slab
 	components []*Component
 	// See packing.go.
-	isPacked    bool // the page has not changed since it was packed
+	isPacked    bool // the slab has not changed since it was packed
 	savedMemory int  // in bytes; negative once most of its components are unpacked
 }
 
 // New returns an empty document.
 func New() *Document {
-	return &Document{epoch: 1, index: map[string]uint32{}, owner: new(owner)}
+	return &Document{epoch: 1, index: positions{}, owner: new(owner)}
 }
 
 // NewPresence returns a document for a client's presence. Its state is fully determined by what
@@ -116,15 +116,15 @@ func (d *Document) Len() int { return len(d.index) }
 // Size returns the approximate length of the document's JSON, in bytes.
 func (d *Document) Size() int { return d.size }
 
-// Memory estimates the document's memory use in bytes, as if no page were packed. It is the same on every node.
+// Memory estimates the document's memory use in bytes, as if no slab were packed. It is the same on every node.
 func (d *Document) Memory() int { return d.memory }
 
 // Components returns the document's components. The result is valid until the document changes.
-func (d *Document) Components() Components { return d.pages }
+func (d *Document) Components() Components { return d.slabs }
 
 // Lookup returns whatever the document has under a key, even if that is only timestamps, or else nil.
 func (d *Document) Lookup(key []byte) *Component {
-	if at, known := d.index[string(key)]; known {
+	if at, known := d.position(key); known {
 		return d.at(at)
 	}
 	return nil
@@ -164,12 +164,12 @@ func (d *Document) WrittenAt(c *Component, name []byte) int64 {
 }
 
 // Snapshot returns the document's current state. It is cheap: nothing is copied until the document
-// changes. Until then all snapshots also share one page list, because the list is long and many
+// changes. Until then all snapshots also share one slab list, because the list is long and many
 // clients may be waiting for a large document.
 func (d *Document) Snapshot() *Snapshot {
 	d.epoch++
 	if d.shared == nil {
-		d.shared = slices.Clone(d.pages)
+		d.shared = slices.Clone(d.slabs)
 	}
 	if d.order == nil {
 		d.order = new(keyOrder)
@@ -177,7 +177,7 @@ func (d *Document) Snapshot() *Snapshot {
 	return &Snapshot{
 		timestamp: d.timestamp, gaps: d.Gaps, written: d.written, writtenBefore: d.writtenBefore,
 		changed: d.changed, record: d.record, noticed: d.Noticed,
-		epoch: d.epoch - 1, pages: d.shared, order: d.order, size: d.size, memory: d.memory, savedMemory: d.savedMemory,
+		epoch: d.epoch - 1, slabs: d.shared, order: d.order, size: d.size, memory: d.memory, savedMemory: d.savedMemory,
 	}
 }
 
@@ -199,9 +199,7 @@ func (d *Document) intern(name []byte) string {
 	return s
 }
 
-func (d *Document) at(i uint32) *Component {
-	return d.pages[i/pageLen].components[i%pageLen]
-}
+func (d *Document) at(i uint32) *Component { return d.slabs.at(i) }
 
 // writable returns the component at the given position, or a new one, ready to be changed at
 // timestamp.
@@ -209,37 +207,37 @@ func (d *Document) writable(at uint32, known bool, key []byte, timestamp int64) 
 	if !known {
 		return d.insert(string(key), timestamp)
 	}
-	p := d.writablePage(int(at/pageLen), timestamp)
-	c := p.components[at%pageLen]
+	p := d.writableSlab(int(at/slabLen), timestamp)
+	c := p.components[at%slabLen]
 	switch {
 	case c.packed != "":
 		c = d.unpack(p, c)
 	case c.epoch != d.epoch:
 		c = c.clone(d)
 	}
-	p.components[at%pageLen] = c
+	p.components[at%slabLen] = c
 	return c
 }
 
 func (d *Document) insert(key string, timestamp int64) *Component {
 	n := len(d.index)
-	if n%pageLen == 0 {
-		d.pages, d.shared = append(d.pages, &page{epoch: d.epoch}), nil
+	if n%slabLen == 0 {
+		d.slabs, d.shared = append(d.slabs, &slab{epoch: d.epoch}), nil
 	}
-	p := d.writablePage(n/pageLen, timestamp)
+	p := d.writableSlab(n/slabLen, timestamp)
 	c := &Component{epoch: d.epoch, Key: key, whole: true}
 	p.components = append(p.components, c)
-	d.index[key] = uint32(n)
+	d.index.add(d.slabs, key, n)
 	d.size += c.TextSize()
 	d.memory += memoryPerKey + len(key)
 	return c
 }
 
-func (d *Document) writablePage(i int, timestamp int64) *page {
-	p := d.pages[i]
+func (d *Document) writableSlab(i int, timestamp int64) *slab {
+	p := d.slabs[i]
 	if p.epoch != d.epoch {
-		p = &page{epoch: d.epoch, latest: p.latest, components: slices.Clone(p.components), savedMemory: p.savedMemory}
-		d.pages[i], d.shared = p, nil
+		p = &slab{epoch: d.epoch, latest: p.latest, components: slices.Clone(p.components), savedMemory: p.savedMemory}
+		d.slabs[i], d.shared = p, nil
 	}
 	p.latest, p.isPacked = max(p.latest, timestamp), false
 	return p

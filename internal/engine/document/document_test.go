@@ -16,13 +16,13 @@ import (
 func recount(t testing.TB, d *Document) {
 	t.Helper()
 	size, memory, saved, n := 0, 0, 0, 0
-	for i, p := range d.pages {
+	for i, p := range d.slabs {
 		saved += p.savedMemory
-		if len(p.components) > pageLen || i < len(d.pages)-1 && len(p.components) != pageLen {
-			t.Fatalf("page %d has %d components", i, len(p.components))
+		if len(p.components) > slabLen || i < len(d.slabs)-1 && len(p.components) != slabLen {
+			t.Fatalf("slab %d has %d components", i, len(p.components))
 		}
 		for _, c := range p.components {
-			if at, ok := d.index[c.Key]; !ok || int(at) != n || d.at(at) != c {
+			if at, ok := d.positionOf(c.Key); !ok || int(at) != n || d.at(at) != c {
 				t.Fatalf("%s is not where the index has it", c.Key)
 			}
 			n++
@@ -40,7 +40,7 @@ func recount(t testing.TB, d *Document) {
 				}
 				size += len(f.Name) + PerField + val
 				if f.Timestamp > p.latest {
-					t.Fatalf("%s has %d, its page %d", c.Key, f.Timestamp, p.latest)
+					t.Fatalf("%s has %d, its slab %d", c.Key, f.Timestamp, p.latest)
 				}
 				if found, _ := c.lookup(d, []byte(f.Name)); found != f {
 					t.Fatalf("%s has %v, and %v is found", c.Key, f, found)
@@ -52,7 +52,7 @@ func recount(t testing.TB, d *Document) {
 		}
 	}
 	if saved != d.savedMemory {
-		t.Fatalf("the pages save %d bytes; counted %d", saved, d.savedMemory)
+		t.Fatalf("the slabs save %d bytes; counted %d", saved, d.savedMemory)
 	}
 	if memory != d.memory {
 		t.Fatalf("%d bytes of memory are counted, and it takes %d", d.memory, memory)
@@ -141,48 +141,48 @@ func TestDocumentsOfOneSnapshotShareNoIndex(t *testing.T) {
 	recount(t, doc)
 }
 
-func TestOnlyChangedPagesAreListed(t *testing.T) {
+func TestOnlyChangedSlabsAreListed(t *testing.T) {
 	doc := New()
 	key := func(i int) string { return fmt.Sprintf("k%d/C", i) }
-	for i := range 3*pageLen + 10 {
+	for i := range 3*slabLen + 10 {
 		edit(t, doc, fmt.Sprintf(`[{%q:{"_exists":true,"v":%d}}]`, key(i), i))
 	}
 	numbers := func(s *Snapshot, after int64) (list []int) {
-		for i := range s.Pages(after) {
+		for i := range s.Slabs(after) {
 			list = append(list, i)
 		}
 		return list
 	}
 	s := doc.Snapshot()
 	if got := numbers(s, -1); !slices.Equal(got, []int{0, 1, 2, 3}) {
-		t.Errorf("all pages: %v", got)
+		t.Errorf("all slabs: %v", got)
 	}
 	if got := numbers(s, s.Timestamp()); got != nil {
-		t.Errorf("no change, pages %v", got)
+		t.Errorf("no change, slabs %v", got)
 	}
 	before := s.Timestamp()
-	edit(t, doc, fmt.Sprintf(`[{%q:{"v":"new"},"unknown":{"v":1}}]`, key(pageLen)))                   // page 1; a dropped patch is no change
-	edit(t, doc, fmt.Sprintf(`[{%q:{"_exists":false},"more/C":{"_exists":true}}]`, key(2*pageLen-1))) // page 1 and the last
+	edit(t, doc, fmt.Sprintf(`[{%q:{"v":"new"},"unknown":{"v":1}}]`, key(slabLen)))                   // slab 1; a dropped patch is no change
+	edit(t, doc, fmt.Sprintf(`[{%q:{"_exists":false},"more/C":{"_exists":true}}]`, key(2*slabLen-1))) // slab 1 and the last
 	s = doc.Snapshot()
 	if got := numbers(s, before); !slices.Equal(got, []int{1, 3}) {
-		t.Errorf("pages %v, want 1 and 3", got)
+		t.Errorf("slabs %v, want 1 and 3", got)
 	}
 	if got := numbers(s, before+2); got != nil {
-		t.Errorf("pages %v after the last change", got)
+		t.Errorf("slabs %v after the last change", got)
 	}
-	// All pages together are the snapshot.
+	// All slabs together are the snapshot.
 	state, stamps := object{}, object{}
-	for _, p := range s.Pages(-1) {
-		page := enginetest.Decode(t, p.AppendJSON(nil)).(object)
-		for k, v := range page["state"].(object) {
+	for _, p := range s.Slabs(-1) {
+		slab := enginetest.Decode(t, p.AppendJSON(nil)).(object)
+		for k, v := range slab["state"].(object) {
 			state[k] = v
 		}
-		for k, v := range page["timestamps"].(object) {
+		for k, v := range slab["timestamps"].(object) {
 			stamps[k] = v
 		}
 	}
 	enginetest.Compare(t, "pages", any(object{"timestamp": json.Number(fmt.Sprint(s.Timestamp())), "state": state, "timestamps": stamps}), enginetest.Decode(t, []byte(enginetest.JSON(t, s))))
-	for range s.Pages(-1) {
+	for range s.Slabs(-1) {
 		break // stopping early is allowed
 	}
 	if s.Len() != doc.Len() || doc.Timestamp() != s.Timestamp() || doc.Size() != s.Size() {
@@ -192,7 +192,7 @@ func TestOnlyChangedPagesAreListed(t *testing.T) {
 
 func TestSizeAfter(t *testing.T) {
 	doc := New()
-	for i := range 3 * pageLen {
+	for i := range 3 * slabLen {
 		edit(t, doc, fmt.Sprintf(`[{"k%d/C":{"_exists":true,"v":"some text"}}]`, i))
 	}
 	all := doc.Size()
@@ -205,7 +205,7 @@ func TestSizeAfter(t *testing.T) {
 	edit(t, doc, `[{"k1/C":{"v":"other text"}}]`)
 	edit(t, doc, `[{"k2/C":{"_exists":false}}]`)
 	if got := HandleOf(doc).SizeAfter(doc.Timestamp()-2, all); got <= 0 || got > all/3 {
-		t.Errorf("a page of three has %d bytes of %d", got, all)
+		t.Errorf("a slab of three has %d bytes of %d", got, all)
 	}
 	if got := HandleOf(doc).SizeAfter(-1, doc.Size()); got != doc.Size() {
 		t.Errorf("the total is %d bytes, but the document has %d", got, doc.Size())

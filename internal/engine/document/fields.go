@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 )
 
 const (

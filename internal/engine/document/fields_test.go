@@ -96,7 +96,7 @@ func TestEditOfALargeComponentCopiesLittle(t *testing.T) {
 	for i := range int64(times) {
 		s := d.Snapshot()
 		d.apply(entries, 2+i)
-		if diff, some := s.pages.AppendDiff(nil, Missed{Since: float64(1 + i)}); i > 0 && some {
+		if diff, some := s.slabs.AppendDiff(nil, Missed{Since: float64(1 + i)}); i > 0 && some {
 			t.Fatalf("%s was sent again", diff)
 		}
 	}

@@ -30,11 +30,11 @@ func (h *Handle) Size() int { return h.document().size }
 // Snapshot returns the document's current state. It is cheap: nothing is copied until the document changes.
 func (h *Handle) Snapshot() *Snapshot { return h.document().Snapshot() }
 
-// SizeAfter estimates the JSON size in bytes of the pages changed after timestamp; see
-// [Snapshot.Pages]. It visits every component in those pages, but stops once the total exceeds
+// SizeAfter estimates the JSON size in bytes of the slabs changed after timestamp; see
+// [Snapshot.Slabs]. It visits every component in those slabs, but stops once the total exceeds
 // enough.
 func (h *Handle) SizeAfter(timestamp int64, enough int) (n int) {
-	for _, p := range h.document().pages {
+	for _, p := range h.document().slabs {
 		if p.latest <= timestamp {
 			continue
 		}

@@ -35,19 +35,19 @@ func (x *EntityIndex) Len() int { return x.alive }
 // Components returns the number of live components of an entity.
 func (x *EntityIndex) Components(entity string) int { return int(x.parts[entity]) }
 
-// Entities brings the entity index up to date, which visits every page, and returns it.
+// Entities brings the entity index up to date, which visits every slab, and returns it.
 func (d *Document) Entities() *EntityIndex {
 	if d.entities == nil {
 		d.entities = &EntityIndex{parts: map[string]int32{}, upto: NoTimestamp - 1}
 	}
 	x := d.entities
 	x.counted = append(x.counted, make([]bool, d.Len()-len(x.counted))...)
-	for i, p := range d.pages {
+	for i, p := range d.slabs {
 		if p.latest <= x.upto {
 			continue
 		}
 		for j, c := range p.components {
-			counted, lives := &x.counted[i*pageLen+j], c.kind == live && !patch.IsSingleton(c.Key)
+			counted, lives := &x.counted[i*slabLen+j], c.kind == live && !patch.IsSingleton(c.Key)
 			if *counted != lives {
 				x.add(patch.GroupOf(c.Key), sign(lives))
 			}

@@ -47,7 +47,7 @@ func (d *Document) Delete(keepVersions bool, closedUntil, now int64) {
 	was := d.Snapshot()
 	d.timestamp = d.Next()
 	for at, c := range was.components() {
-		if d.packPageBefore(uint32(at)); c.kind != live {
+		if d.packSlabBefore(uint32(at)); c.kind != live {
 			continue
 		}
 		dead := d.writable(uint32(at), true, nil, d.timestamp)
@@ -68,9 +68,9 @@ func (d *Document) Erase(other *Snapshot, closedUntil, now int64) {
 	d.AddGap(now)
 	d.timestamp, d.names, d.authors = d.Next(), nil, authorIndex{}
 	was := d.Snapshot()
-	for c := range slices.Concat(was.pages, other.pages).All() {
-		at, known := d.index[c.Key]
-		d.packPageBefore(at)
+	for c := range slices.Concat(was.slabs, other.slabs).All() {
+		at, known := d.positionOf(c.Key)
+		d.packSlabBefore(at)
 		dead := d.writable(at, known, []byte(c.Key), d.timestamp)
 		dead.delete(d, patch.ExistsFalse, d.timestamp)
 		dead.author = NoAuthor

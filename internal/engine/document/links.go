@@ -38,7 +38,7 @@ func entityHash(entity string) uint64 {
 func (x *linkIndex) add(d *Document, entity string, at uint32, field string) {
 	name, known := x.numbers[field]
 	if !known {
-		field = d.intern([]byte(field)) // a copy, which keeps no packed page's text in memory
+		field = d.intern([]byte(field)) // a copy, which keeps no packed slab's text in memory
 		name = uint32(len(x.names))
 		x.names, x.numbers[field] = append(x.names, field), name
 	}
@@ -55,14 +55,14 @@ func indexLinks(d *Document) *linkIndex {
 		x = &linkIndex{latest: map[uint64]uint32{}, numbers: map[string]uint32{}, upto: NoTimestamp - 1}
 		defer func() { x.fresh, d.links = len(x.links), x }()
 	}
-	for i, p := range d.pages {
+	for i, p := range d.slabs {
 		if p.latest <= x.upto {
 			continue
 		}
 		for j, c := range p.components {
 			for f := range c.after(float64(x.upto)) {
 				if entity, ok := f.Value.Link(); ok && f.Timestamp > x.upto {
-					x.add(d, entity, uint32(i*pageLen+j), f.Name)
+					x.add(d, entity, uint32(i*slabLen+j), f.Name)
 				}
 			}
 		}

@@ -1,6 +1,10 @@
 package document
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine/patch"
+)
 
 // A snapshot's JSON has the values and the timestamps in two objects. A key or a field that has only a
 // timestamp is missing from the values, yet it has a position, which shows once it gets a value. The loader takes
@@ -55,18 +59,25 @@ func placeKeys(d *Document, p *placement) {
 	var list []*Component
 	var latest []int64
 	for _, at := range p.order(first, d.Len()) {
-		list, latest = append(list, d.at(uint32(at))), append(latest, d.pages[at/pageLen].latest)
+		list, latest = append(list, d.at(uint32(at))), append(latest, d.slabs[at/slabLen].latest)
+	}
+	for d.Len() > first {
+		d.index.removeLast(d.slabs)
 	}
 	for i, c := range list {
 		at := first + i
-		d.writablePage(at/pageLen, latest[i]).components[at%pageLen], d.index[c.Key] = c, uint32(at)
+		d.writableSlab(at/slabLen, latest[i]).components[at%slabLen] = c
+		d.index.add(d.slabs, c.Key, at)
 	}
 }
 
-// dropUnwritten removes the fields that have neither a value nor a timestamp. Stored JSON cannot
-// record their position.
+// dropUnwritten removes the fields that have neither a value nor a timestamp, since stored JSON cannot record their
+// position. It also removes a tombstone's notes, which may have a person's name.
 func (c *Component) dropUnwritten(d *Document) {
-	unwritten := func(i int) bool { return c.field(i).Value.IsZero() && c.field(i).Timestamp == NoTimestamp }
+	unwritten := func(i int) bool {
+		f := c.field(i)
+		return f.Value.IsZero() && (f.Timestamp == NoTimestamp || patch.IsNote(f.Name))
+	}
 	for i := range c.Len() {
 		if unwritten(i) {
 			all := newPlacement(c.Len())

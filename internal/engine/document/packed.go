@@ -7,7 +7,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 )
 
 // packedFields holds all fields of a component in one string without pointers. Its numbers are unsigned varints:
@@ -18,11 +18,11 @@ import (
 //	text      the fields as a JSON object; a field without a value has nothing after its colon
 //	table     for each field: the length of its name, the length of its value, and newest less its timestamp
 //
-// Redis stores these bytes, so a change needs a new format version; see pagecodec.go.
+// Redis stores these bytes, so a change needs a new format version; see slabcodec.go.
 type packedFields string
 
 // maxPackedSize is the [Component.FieldsSize] up to which a component is packed in memory. A larger one would gain
-// little, and its old text would stay in memory with its page after an edit.
+// little, and its old text would stay in memory with its slab after an edit.
 const maxPackedSize = 2 << 10
 
 // isPackable reports whether c behaves the same when it is packed: its text is its state, and it has no split list.

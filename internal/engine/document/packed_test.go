@@ -1,12 +1,14 @@
 package document
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"math"
 	"runtime"
+	"runtime/metrics"
 	"slices"
 	"strings"
 	"testing"
@@ -15,26 +17,26 @@ import (
 	"github.com/weftsync/weft/internal/wire"
 )
 
-func binaryPages(s *Snapshot) (pages [][]byte) {
-	for _, p := range s.Pages(-1) {
-		pages = append(pages, EncodePage(p))
+func binarySlabs(s *Snapshot) (slabs [][]byte) {
+	for _, p := range s.Slabs(-1) {
+		slabs = append(slabs, EncodeSlab(p))
 	}
-	return pages
+	return slabs
 }
 
-// reload returns the document that another node would load from the binary pages of d.
+// reload returns the document that another node would load from the binary slabs of d.
 func reload(t testing.TB, d *Document) *Document {
 	t.Helper()
-	parser := NewPageDecoder(0)
-	for _, page := range binaryPages(d.Snapshot()) {
-		if err := parser.Parse(page); err != nil {
+	parser := NewSlabDecoder(0)
+	for _, slab := range binarySlabs(d.Snapshot()) {
+		if err := parser.Parse(slab); err != nil {
 			t.Fatal(err)
 		}
-		clear(page)
+		clear(slab)
 	}
-	s, samePages := parser.Snapshot(d.timestamp)
-	if !samePages {
-		t.Fatal("the pages have moved")
+	s, sameSlabs := parser.Snapshot(d.timestamp)
+	if !sameSlabs {
+		t.Fatal("the slabs have moved")
 	}
 	return Open(s)
 }
@@ -46,18 +48,18 @@ func observe(t testing.TB, d *Document, since int64) string {
 	fmt.Fprintln(&b, enginetest.JSON(t, s), string(LiveJSON(s)), d.Size(), d.Entities().Len(), d.LinksTo(map[string]bool{`"a`: true}, d.timestamp))
 	updates := map[string]bool{`"a/B"`: true}
 	for _, m := range []Missed{{}, {Since: math.NaN()}, {Since: float64(since), Expired: since / 2}, {Since: float64(since), Whole: true, AsUpdates: updates}} {
-		diff, some := s.pages.AppendDiff(nil, m)
+		diff, some := s.slabs.AppendDiff(nil, m)
 		fmt.Fprintln(&b, string(diff), some)
 	}
-	for c := range s.pages.All() {
+	for c := range s.slabs.All() {
 		fmt.Fprintln(&b, c.Key, c.kind, c.Len(), c.FieldsSize(), c.WrittenAfter(since), c.CreatedAfter(float64(since)), c.sizeAfter(float64(since)))
 		for _, name := range []string{`"x"`, `"points"`, `"_exists"`, `"f7"`} {
 			v := d.Value(c, []byte(name))
 			fmt.Fprintln(&b, v.Raw(), v.Len(), d.WrittenAt(c, []byte(name)))
 		}
 	}
-	for _, p := range s.Pages(-1) {
-		fmt.Fprintf(&b, "%s %x\n", p.AppendJSON(nil), EncodePage(p))
+	for _, p := range s.Slabs(-1) {
+		fmt.Fprintf(&b, "%s %x\n", p.AppendJSON(nil), EncodeSlab(p))
 	}
 	return b.String()
 }
@@ -104,14 +106,14 @@ func TestPackedDocumentsBehaveLikeUnpackedOnes(t *testing.T) {
 			}
 			maxPacked = max(maxPacked, countPacked(packed))
 		}
-		if maxPacked < pageLen || countPacked(plain) > 0 {
+		if maxPacked < slabLen || countPacked(plain) > 0 {
 			t.Errorf("seed %d: up to %d components were packed, and %d in the other document", seed, maxPacked, countPacked(plain))
 		}
 	}
 }
 
 func countPacked(d *Document) (n int) {
-	for c := range d.pages.All() {
+	for c := range d.slabs.All() {
 		if c.packed != "" {
 			n++
 		}
@@ -144,7 +146,7 @@ func TestAPasteIsPackedAtOnce(t *testing.T) {
 	d := New()
 	typeOn(t, d, 1)
 	drawShapes(t, d, 1)
-	if n, want := countPacked(d), shapes-pageLen; n != want { // it shares its first page, and does not fill its last
+	if n, want := countPacked(d), shapes-slabLen; n != want { // it shares its first slab, and does not fill its last
 		t.Errorf("%d components are packed, want %d", n, want)
 	}
 	recount(t, d)
@@ -163,7 +165,7 @@ func TestABulkEditLeavesMostComponentsPacked(t *testing.T) {
 	for _, value := range []string{`{"_exists":true,"x":1}`, `{"x":2}`, `{"_exists":false}`, `{"_exists":true,"x":3}`} {
 		commit(value, false)
 	}
-	if n, least := countPacked(d), bulkEntries/pageLen*(pageLen-bulkWrites); n < least {
+	if n, least := countPacked(d), bulkEntries/slabLen*(slabLen-bulkWrites); n < least {
 		t.Errorf("%d components are packed, want at least %d", n, least)
 	}
 	if commit(`{"x":4}`, true); countPacked(d) > 0 {
@@ -207,7 +209,7 @@ func TestARolledBackPasteLeavesNoTrace(t *testing.T) {
 	recount(t, d)
 }
 
-func TestPagesArePackedOnceTheyAreIdle(t *testing.T) {
+func TestSlabsArePackedOnceTheyAreIdle(t *testing.T) {
 	d := New()
 	drawShapes(t, d, 1)
 	drawShapes(t, d, 1) // an edit unpacks them
@@ -215,7 +217,7 @@ func TestPagesArePackedOnceTheyAreIdle(t *testing.T) {
 	if n := countPacked(d); n != 0 {
 		t.Errorf("%d components are packed right after their change", n)
 	}
-	typeOn(t, d, len(d.pages))
+	typeOn(t, d, len(d.slabs))
 	if n := countPacked(d); n != shapes {
 		t.Errorf("%d of %d components are packed, and one is being edited", n, d.Len())
 	}
@@ -235,7 +237,7 @@ func TestResidentMemoryCoversTheHeap(t *testing.T) {
 	for name, change := range map[string]func(*Document){
 		"loaded":       func(*Document) {},
 		"half edited":  func(d *Document) { drawShapes(t, d, 2) },
-		"packed again": func(d *Document) { drawShapes(t, d, 2); typeOn(t, d, repackAfter+len(d.pages)) },
+		"packed again": func(d *Document) { drawShapes(t, d, 2); typeOn(t, d, repackAfter+len(d.slabs)) },
 		"pasted":       func(d *Document) { *d = *New(); drawShapes(t, d, 1) },
 		"never packed": func(d *Document) { *d = *New(); d.Apply(shapePatches(t, 1), 1) },
 		"deleted":      func(d *Document) { d.Delete(false, 1, 1) },
@@ -254,42 +256,42 @@ func TestResidentMemoryCoversTheHeap(t *testing.T) {
 	}
 }
 
-func withChecksum(page []byte) []byte {
-	return binary.LittleEndian.AppendUint32(slices.Clone(page), crc32.Checksum(page, castagnoli))
+func withChecksum(slab []byte) []byte {
+	return binary.LittleEndian.AppendUint32(slices.Clone(slab), crc32.Checksum(slab, castagnoli))
 }
 
-const unusualPage = `{"timestamp":9,"state":{"a/B":{"_exists":true,"x":[1,2],"é":"\n"},"c/D":{"_exists":false},"e/F":{}},` +
+const unusualSlab = `{"timestamp":9,"state":{"a/B":{"_exists":true,"x":[1,2],"é":"\n"},"c/D":{"_exists":false},"e/F":{}},` +
 	`"timestamps":{"a/B":{"_exists":1,"x":9},"c/D":{"_exists":4,"y":4},"g/H":{"z":2}},"authors":{"a":"ada"}}`
 
 // Redis has such bytes, so they must stay readable.
-func TestBinaryPageFormat(t *testing.T) {
-	const page = "\x04" +
+func TestBinarySlabFormat(t *testing.T) {
+	const slab = "\x04" +
 		"\x05\"a/B\"\x01\x03ada\x30\x0a\x0a\x24{\"_exists\":true,\"x\":[1,2],\"é\":\"\\n\"}\x09\x04\x08\x03\x05\x00\x04\x04\x0a" +
 		"\x05\"c/D\"\x02\x00\x1f\x05\x00\x16{\"_exists\":false,\"y\":}\x09\x05\x00\x03\x00\x00" +
 		"\x05\"e/F\"\x01\x00\x05\x00\x00\x02{}" +
 		"\x05\"g/H\"\x00\x00\x0c\x03\x00\x06{\"z\":}\x03\x00\x00"
-	if got := binaryPages(parseSnapshot(t, unusualPage))[0]; !slices.Equal(got, withChecksum([]byte(page))) {
+	if got := binarySlabs(parseSnapshot(t, unusualSlab))[0]; !slices.Equal(got, withChecksum([]byte(slab))) {
 		t.Errorf("got %q", got)
 	}
 }
 
-func TestDamagedBinaryPagesAreRefused(t *testing.T) {
+func TestDamagedBinarySlabsAreRefused(t *testing.T) {
 	d := New()
-	drawShapes(t, d, shapes/pageLen)
-	full, short := binaryPages(d.Snapshot())[0], binaryPages(parseSnapshot(t, unusualPage))[0]
-	refused := func(what string, pages ...[]byte) {
+	drawShapes(t, d, shapes/slabLen)
+	full, short := binarySlabs(d.Snapshot())[0], binarySlabs(parseSnapshot(t, unusualSlab))[0]
+	refused := func(what string, slabs ...[]byte) {
 		t.Helper()
-		parser := NewPageDecoder(0)
+		parser := NewSlabDecoder(0)
 		var err error
-		for _, page := range pages {
-			err = parser.Parse(page)
+		for _, slab := range slabs {
+			err = parser.Parse(slab)
 		}
 		if !errors.Is(err, ErrBadSnapshot) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	refused("a page twice", full, full)
-	refused("a page after a short one", short, full)
+	refused("a slab twice", full, full)
+	refused("a slab after a short one", short, full)
 	for at := range len(short) - crc32.Size {
 		flipped := slices.Clone(short)
 		flipped[at] ^= 1
@@ -300,15 +302,15 @@ func TestDamagedBinaryPagesAreRefused(t *testing.T) {
 }
 
 // The input gets a valid checksum. Whatever is accepted can be read, changed and stored again.
-func FuzzPageDecoder(f *testing.F) {
+func FuzzSlabDecoder(f *testing.F) {
 	long := `{"timestamp":1,"state":{"c/D":{"points":[` + strings.Repeat("1.5,", 80) + `1]},` + strings.Trim(wide(30, "f"), "[{]") + `}`
-	for _, text := range []string{unusualPage, long} {
-		page := binaryPages(parseSnapshot(f, text))[0]
-		f.Add(page[:len(page)-crc32.Size])
+	for _, text := range []string{unusualSlab, long} {
+		slab := binarySlabs(parseSnapshot(f, text))[0]
+		f.Add(slab[:len(slab)-crc32.Size])
 	}
-	f.Fuzz(func(t *testing.T, page []byte) {
-		parser := NewPageDecoder(0)
-		if err := parser.Parse(withChecksum(page)); err != nil {
+	f.Fuzz(func(t *testing.T, slab []byte) {
+		parser := NewSlabDecoder(0)
+		if err := parser.Parse(withChecksum(slab)); err != nil {
 			if !errors.Is(err, ErrBadSnapshot) {
 				t.Fatal(err)
 			}
@@ -322,8 +324,48 @@ func FuzzPageDecoder(f *testing.F) {
 		for at := range d.Len() {
 			d.writable(uint32(at), true, nil, 1).set(d, &wire.Field{Name: []byte(`"x"`), Value: []byte("1")}, 1)
 		}
-		if counted := SnapshotOf(slices.Collect(d.pages.All())); counted.size != d.size || counted.memory != d.memory {
+		if counted := SnapshotOf(slices.Collect(d.slabs.All())); counted.size != d.size || counted.memory != d.memory {
 			t.Fatalf("%d and %d bytes are counted, and it has %d and %d", d.size, d.memory, counted.size, counted.memory)
 		}
 	})
 }
+
+func TestCollectorSkipsPackedComponentsButKeepsTheirData(t *testing.T) {
+	const components = 16_000
+	scanned := func() uint64 {
+		runtime.GC()
+		sample := []metrics.Sample{{Name: "/gc/scan/heap:bytes"}}
+		metrics.Read(sample)
+		return sample[0].Value.Uint64()
+	}
+	before, d := scanned(), New()
+	for n := range components {
+		c := d.insert(fmt.Sprintf(`"e%d/c"`, n), 1)
+		c.kind, c.author = live, AuthorNamed(fmt.Sprint("user ", n/50))
+		c.merge(d, []wire.Field{{Name: []byte(`"x"`), Value: fmt.Append(nil, n)}}, 1)
+	}
+	d.packAll()
+	if each := (int64(scanned()) - int64(before)) / components; each > componentMemory/2 {
+		t.Errorf("the collector scans %d bytes for each component", each)
+	}
+
+	var kept []*Component // without their slabs
+	for n := 0; n < components; n += 100 {
+		kept = append(kept, d.at(uint32(n)))
+	}
+	for range 3 {
+		runtime.GC()
+		for range components {
+			reused = bytes.Repeat([]byte("?"), 16+len(reused)%400)
+		}
+	}
+	for i, c := range kept {
+		got := fmt.Sprint(c.Key, string(c.AppendState(nil)), c.author == AuthorNamed(fmt.Sprint("user ", i*2)))
+		if want := fmt.Sprintf(`"e%d/c"{"x":%[1]d}true`, i*100); got != want {
+			t.Fatalf("got %s, want %s", got, want)
+		}
+	}
+}
+
+// reused overwrites memory that has been freed.
+var reused []byte

@@ -1,14 +1,20 @@
 package document
 
-import "sync"
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/weftsync/weft/internal/memory/pieces"
+)
 
 // Most components are never changed while their room is open. The fields of such components share one string for each
-// page, which takes less memory and gives the garbage collector nothing to follow. The first write unpacks a component.
+// slab, which takes less memory and gives the garbage collector nothing to follow. The first write unpacks a component.
 //
 // Packing changes nothing that a client or another node can see. In particular, [Document.Memory] counts every component
 // as unpacked, since it decides which edits a room refuses. [Document.ResidentMemory] is what the document really takes.
 
-// repackAfter is the number of changes for which a page must have stayed the same before it is packed again.
+// repackAfter is the number of changes for which a slab must have stayed the same before it is packed again.
 const repackAfter = 256
 
 // extraMemoryPerKey is how many bytes a key takes beyond memoryPerKey. The estimate for unpacked fields is high enough
@@ -29,70 +35,70 @@ func (c *Component) unpackedFieldsMemory() int {
 	return int(c.size) + c.Len()*(memoryPerField-PerField)
 }
 
-// packAll packs every page.
+// packAll packs every slab.
 func (d *Document) packAll() {
-	for i := range d.pages {
-		d.packPage(i)
+	for i := range d.slabs {
+		d.packSlab(i)
 	}
 }
 
-// packNewPages packs the pages that one change has both added and filled, as a paste or a template does. They begin at first.
-func (d *Document) packNewPages(first int) {
-	for i := first; i < d.Len()/pageLen; i++ {
-		d.packPage(i)
+// packNewSlabs packs the slabs that one change has both added and filled, as a paste or a template does. They begin at first.
+func (d *Document) packNewSlabs(first int) {
+	for i := first; i < d.Len()/slabLen; i++ {
+		d.packSlab(i)
 	}
 }
 
-// packPageBefore packs the previous page if a position begins a page. So a change that writes the components in order
-// has only one page unpacked at a time.
-func (d *Document) packPageBefore(at uint32) {
-	if at > 0 && at%pageLen == 0 {
-		d.packPage(int(at/pageLen) - 1)
+// packSlabBefore packs the previous slab if a position begins a slab. So a change that writes the components in order
+// has only one slab unpacked at a time.
+func (d *Document) packSlabBefore(at uint32) {
+	if at > 0 && at%slabLen == 0 {
+		d.packSlab(int(at/slabLen) - 1)
 	}
 }
 
-// A patch with bulkEntries entries leaves at most bulkWrites of a page's components unpacked. Otherwise a restore, or an
+// A patch with bulkEntries entries leaves at most bulkWrites of a slab's components unpacked. Otherwise a restore, or an
 // edit of everything, would leave the whole document unpacked, at more than twice its size.
 const bulkEntries, bulkWrites = 4096, 4
 
 // packBeforeWrite is called before a bulk patch writes the component at a position, which may be a new one.
 func (d *Document) packBeforeWrite(at uint32) {
-	if int(at) == d.Len() { // new pages fill one after another
-		d.packPageBefore(at)
+	if int(at) == d.Len() { // new slabs fill one after another
+		d.packSlabBefore(at)
 		return
 	}
-	i, unpacked := int(at/pageLen), 0
-	for _, c := range d.pages[i].components {
+	i, unpacked := int(at/slabLen), 0
+	for _, c := range d.slabs[i].components {
 		if c.packed == "" && c.epoch == d.epoch && c.isPackable() {
 			unpacked++
 		}
 	}
 	if unpacked >= bulkWrites {
-		d.packPage(i)
+		d.packSlab(i)
 	}
 }
 
-// packPagesOf packs the pages that were changed at a timestamp, which frees the text of what the change has deleted.
+// packSlabsOf packs the slabs that were changed at a timestamp, which frees the text of what the change has deleted.
 // After a restore or a revert, the document takes as little as after a load.
-func (d *Document) packPagesOf(timestamp int64) {
-	for i, p := range d.pages {
+func (d *Document) packSlabsOf(timestamp int64) {
+	for i, p := range d.slabs {
 		if p.latest == timestamp {
-			d.packPage(i)
+			d.packSlab(i)
 		}
 	}
 }
 
-// packNextPage looks at one page, and packs it unless it has recently changed. So each change pays for at most one older page.
-func (d *Document) packNextPage() {
-	if d.nextToPack++; d.nextToPack >= len(d.pages) {
+// packNextSlab looks at one slab, and packs it unless it has recently changed. So each change pays for at most one older slab.
+func (d *Document) packNextSlab() {
+	if d.nextToPack++; d.nextToPack >= len(d.slabs) {
 		d.nextToPack = 0
 	}
-	if len(d.pages) > 0 && d.pages[d.nextToPack].latest+repackAfter <= d.timestamp {
-		d.packPage(d.nextToPack)
+	if len(d.slabs) > 0 && d.slabs[d.nextToPack].latest+repackAfter <= d.timestamp {
+		d.packSlab(d.nextToPack)
 	}
 }
 
-// IsPacked reports whether the values of c are parts of one string, which may be that of its page.
+// IsPacked reports whether the values of c are parts of one string, which may be that of its slab.
 func (c *Component) IsPacked() bool { return c.packed != "" }
 
 // ResidentMemory estimates the heap that the component takes without its key, in bytes.
@@ -111,7 +117,7 @@ func PackedPart(c *Component) *Component {
 	return Detached(c)
 }
 
-// Detached returns a packed copy of c, which keeps no page in memory. It returns c if that is nil or cannot be packed.
+// Detached returns a packed copy of c, which keeps no slab in memory. It returns c if that is nil or cannot be packed.
 func Detached(c *Component) *Component {
 	if c == nil || !c.isPackable() {
 		return c
@@ -130,16 +136,16 @@ func (c *Component) pack() {
 	}
 }
 
-// packBuffers have space for most pages.
+// packBuffers have space for most slabs.
 var packBuffers = sync.Pool{New: func() any { return new([16 << 10]byte) }}
 
-// packPage replaces a page with one whose components are packed, where they can be.
-func (d *Document) packPage(i int) {
-	old := d.pages[i]
+// packSlab replaces a slab with one whose components are packed, where they can be.
+func (d *Document) packSlab(i int) {
+	old := d.slabs[i]
 	if old.isPacked {
 		return
 	}
-	var ends [pageLen]int // in buffer, by component; 0 for one that stays as it is
+	var ends [slabLen]int // in buffer, by component; 0 for one that stays as it is
 	space := packBuffers.Get().(*[16 << 10]byte)
 	defer packBuffers.Put(space)
 	buffer, packable := space[:0], 0
@@ -151,26 +157,60 @@ func (d *Document) packPage(i int) {
 		}
 	}
 	text, start := string(buffer), 0
-	packed := make([]Component, 0, packable)
-	p := &page{epoch: d.epoch, latest: old.latest, isPacked: true, components: make([]*Component, len(old.components))}
+	p := &slab{epoch: d.epoch, latest: old.latest, isPacked: true, components: slices.Clone(old.components)}
 	p.savedMemory = -len(text) - len(text)/16 // the allocator rounds up
+	var list [slabLen]Component
+	packed := list[:0]
 	for k, c := range old.components {
 		if ends[k] > 0 {
 			packed = append(packed, Component{
 				Key: c.Key, kind: c.kind, whole: c.whole, size: c.size, author: c.author,
 				packed: packedFields(text[start:ends[k]]), packedLen: uint8(c.Len()),
 			})
-			c, start = &packed[len(packed)-1], ends[k]
+			start = ends[k]
 			p.savedMemory += c.unpackedFieldsMemory() - extraMemoryPerKey
 		}
-		p.components[k] = c
+	}
+	packed = pieces.Unscanned(packed, referents{text, copyKeys(packed), authorsOf(packed)})
+	for k := range p.components {
+		if ends[k] > 0 {
+			p.components[k], packed = &packed[0], packed[1:]
+		}
 	}
 	d.savedMemory += p.savedMemory - old.savedMemory
-	d.pages[i], d.shared = p, nil
+	d.slabs[i], d.shared = p, nil
 }
 
-// unpack returns a copy of a packed component of p that may be changed. The packed one stays in memory with its page.
-func (d *Document) unpack(p *page, c *Component) *Component {
+// referents has all that a slab's packed components point to, so that the garbage collector need not visit them.
+type referents struct {
+	text, keys string
+	authors    []Author
+}
+
+// copyKeys gives the components keys that share one new string, and returns that.
+func copyKeys(components []Component) string {
+	var keys [slabLen]string
+	for i := range components {
+		keys[i] = components[i].Key
+	}
+	all := strings.Join(keys[:], "") // a copy, since there are several elements
+	for i, rest := 0, all; i < len(components); i++ {
+		components[i].Key, rest = rest[:len(keys[i])], rest[len(keys[i]):]
+	}
+	return all
+}
+
+func authorsOf(components []Component) (authors []Author) {
+	for i := range components {
+		if author := components[i].author; author != NoAuthor && !slices.Contains(authors, author) {
+			authors = append(authors, author)
+		}
+	}
+	return authors
+}
+
+// unpack returns a copy of a packed component of p that may be changed. The packed one stays in memory with its slab.
+func (d *Document) unpack(p *slab, c *Component) *Component {
 	cost := componentMemory + c.unpackedFieldsMemory()
 	p.savedMemory -= cost
 	d.savedMemory -= cost

@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/memory/pieces"
+	"github.com/weftsync/weft/internal/text/usertext"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -33,36 +33,36 @@ func ParseSnapshot(data []byte) (*Snapshot, error) {
 	return l.doc.Snapshot(), nil
 }
 
-// PageParser assembles a snapshot from its pages. The zero value is ready for the first page.
-type PageParser struct {
+// SlabParser assembles a snapshot from its slabs. The zero value is ready for the first slab.
+type SlabParser struct {
 	loader loader
 	parsed int
 	moved  bool
 }
 
-// Parse parses the next page, in the format of [Page.AppendJSON]. It does not retain data. It
+// Parse parses the next slab, in the format of [Slab.AppendJSON]. It does not retain data. It
 // returns the same errors as [ParseSnapshot]; after an error there is no usable snapshot.
-func (p *PageParser) Parse(data []byte) error {
+func (p *SlabParser) Parse(data []byte) error {
 	l := &p.loader
 	if l.doc == nil {
 		l.doc = New()
 	}
-	p.moved = p.moved || l.doc.Len() != p.parsed*pageLen
+	p.moved = p.moved || l.doc.Len() != p.parsed*slabLen
 	p.parsed++
-	return l.load(data, l.page)
+	return l.load(data, l.slab)
 }
 
-// Snapshot returns the document built from the parsed pages, and reports whether it has the same
-// pages with the same numbers. They differ if a page was written with too many or too few keys. All
-// pages must then be saved again, because replacing only some would leave a key in two pages.
-func (p *PageParser) Snapshot(timestamp int64, forgotten ...meta.Forgotten) (s *Snapshot, samePages bool) {
+// Snapshot returns the document built from the parsed slabs, and reports whether it has the same
+// slabs with the same numbers. They differ if a slab was written with too many or too few keys. All
+// slabs must then be saved again, because replacing only some would leave a key in two slabs.
+func (p *SlabParser) Snapshot(timestamp int64, forgotten ...meta.Forgotten) (s *Snapshot, sameSlabs bool) {
 	doc := p.loader.doc
 	if doc == nil {
 		doc = New()
 	}
 	doc.packAll()
 	doc.timestamp, doc.Gaps = timestamp, forgotten
-	return doc.Snapshot(), !p.moved && len(doc.pages) == p.parsed
+	return doc.Snapshot(), !p.moved && len(doc.slabs) == p.parsed
 }
 
 // newDecoder returns a decoder as lenient as the message parser; see [wire.Parser].
@@ -131,7 +131,7 @@ func (l *loader) snapshot() error {
 	return err
 }
 
-func (l *loader) page() error { return l.object("the page", l.member) }
+func (l *loader) slab() error { return l.object("the slab", l.member) }
 
 func (l *loader) member(name []byte) error {
 	switch string(name) {
@@ -170,7 +170,7 @@ func (l *loader) value() ([]byte, error) {
 
 // component returns the component for key, creating it if necessary.
 func (l *loader) component(key []byte) (c *Component, position int) {
-	at, known := l.doc.index[string(key)]
+	at, known := l.doc.position(key)
 	if !known {
 		at = uint32(l.doc.Len())
 	}
@@ -241,7 +241,7 @@ func (c *Component) fill(d *Document, fields []wire.Field) bool {
 // timestamps reads one component's timestamps.
 func (l *loader) timestamps(key []byte) error {
 	var c *Component // a key without a value or a timestamp is not kept
-	var page *page
+	var slab *slab
 	var fields placement
 	at := -1 // the position of the field
 	err := l.object("a component's timestamps", func(name []byte) error {
@@ -252,7 +252,7 @@ func (l *loader) timestamps(key []byte) error {
 		if c == nil {
 			var position int
 			c, position = l.component(key)
-			page, fields = l.doc.pages[position/pageLen], newPlacement(c.Len())
+			slab, fields = l.doc.slabs[position/slabLen], newPlacement(c.Len())
 			l.keys.saw(position, l.doc.Len())
 		}
 		if at++; at >= c.Len() || c.field(at).Name != string(name) { // usually they come in the order of the values
@@ -262,7 +262,7 @@ func (l *loader) timestamps(key []byte) error {
 			at = c.add(l.doc, l.doc.intern(name))
 		}
 		c.change(l.doc, at, t).Timestamp = t
-		page.latest = max(page.latest, t)
+		slab.latest = max(slab.latest, t)
 		fields.saw(at, c.Len())
 		return nil
 	})

@@ -74,7 +74,7 @@ func Named(d *Document, l *wire.List, whole bool) (list Parts) {
 	seen := map[place]bool{}
 	for _, p := range patch.Entries(l) {
 		c := &Component{Key: string(p.Key)}
-		if at, known := d.index[c.Key]; known {
+		if at, known := d.positionOf(c.Key); known {
 			c = d.at(at)
 		}
 		part := parts[c.Key]

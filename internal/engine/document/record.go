@@ -143,13 +143,13 @@ func (s *Snapshot) WithoutNotices() *Snapshot {
 
 // Info describes the document. The caller fills in the room's id, owner and sessions.
 func (d *Document) Info() meta.Info {
-	return InfoOf(&Snapshot{timestamp: d.timestamp, size: d.size, changed: d.changed, pages: d.pages})
+	return InfoOf(&Snapshot{timestamp: d.timestamp, size: d.size, changed: d.changed, slabs: d.slabs})
 }
 
 // InfoOf is [Document.Info] for a snapshot.
 func InfoOf(s *Snapshot) meta.Info {
 	info := meta.Info{Timestamp: s.timestamp, Bytes: s.size}
-	for range s.pages.Live() {
+	for range s.slabs.Live() {
 		info.Keys++
 	}
 	if s.changed > 0 {

@@ -66,7 +66,7 @@ func (d *Document) Replay(c *Change) error {
 // replayDeletion writes the tombstones in l, with the versions that [Document.Delete] kept.
 func replayDeletion(d *Document, l *wire.List) {
 	for _, p := range slices.Concat(l.Patches...) {
-		at, known := d.index[string(p.Key)]
+		at, known := d.position(p.Key)
 		c := d.writable(at, known, p.Key, d.timestamp)
 		c.delete(d, patch.ExistsFalse, d.timestamp)
 		if i := slices.IndexFunc(p.Fields, patch.IsVersion); i >= 0 {

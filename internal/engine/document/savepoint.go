@@ -13,7 +13,7 @@ type Savepoint struct {
 	before *Snapshot
 }
 
-// Savepoint returns a savepoint at the current state. The next change then copies the pages that it touches.
+// Savepoint returns a savepoint at the current state. The next change then copies the slabs that it touches.
 func (d *Document) Savepoint() *Savepoint {
 	d.inSavepoint = true
 	return &Savepoint{d, d.Snapshot()}
@@ -36,14 +36,14 @@ func (p *Savepoint) Rollback() {
 		d.order = nil // other keys will take the positions
 	}
 	if len(d.index) > 2*s.Len() {
-		d.index = s.positions() // maps never shrink
+		d.index = positionsOf(s.slabs) // maps never shrink
 	}
-	for i := len(d.index) - 1; i >= s.Len(); i-- {
-		delete(d.index, d.at(uint32(i)).Key)
+	for d.Len() > s.Len() {
+		d.index.removeLast(d.slabs)
 	}
 	unindex(d.added)
-	clear(d.pages)
-	d.pages, d.size, d.memory = append(d.pages[:0], s.pages...), s.size, s.memory
+	clear(d.slabs)
+	d.slabs, d.size, d.memory = append(d.slabs[:0], s.slabs...), s.size, s.memory
 	d.shared, d.savedMemory = nil, s.savedMemory
 	d.timestamp, d.Gaps = s.timestamp, s.gaps
 	d.changed, d.record = s.changed, s.record

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 )
 
 // Snapshot is a document at one point in time. It is immutable, shares memory with the document it
@@ -25,12 +25,12 @@ import (
 type Snapshot struct {
 	timestamp int64
 	gaps      meta.Gaps
-	epoch     uint64 // latest epoch that created anything in pages
-	pages     Components
+	epoch     uint64 // latest epoch that created anything in slabs
+	slabs     Components
 	order     *keyOrder // nil if the snapshot is not a document's
 	size      int
 	memory    int
-	// savedMemory is the sum of the pages' own.
+	// savedMemory is the sum of the slabs' own.
 	savedMemory int
 
 	written       []Written
@@ -45,11 +45,11 @@ func (s *Snapshot) Timestamp() int64 { return s.timestamp }
 
 // Len is the number of keys, tombstones included.
 func (s *Snapshot) Len() int {
-	if len(s.pages) == 0 {
+	if len(s.slabs) == 0 {
 		return 0
 	}
-	last := len(s.pages) - 1
-	return last*pageLen + len(s.pages[last].components)
+	last := len(s.slabs) - 1
+	return last*slabLen + len(s.slabs[last].components)
 }
 
 // Size returns the approximate length of the JSON, in bytes.
@@ -68,8 +68,8 @@ func Open(s *Snapshot) *Document {
 	d.size, d.memory, d.savedMemory = s.size, s.memory, s.savedMemory
 	d.written, d.writtenBefore = s.written, s.writtenBefore
 	d.changed, d.record, d.Noticed = s.changed, s.record, s.noticed
-	d.pages = append(d.pages, s.pages...)
-	d.index = s.positions()
+	d.slabs = append(d.slabs, s.slabs...)
+	d.index = positionsOf(s.slabs)
 	return d
 }
 
@@ -103,8 +103,10 @@ func (d *Document) Only(keys []string) *Snapshot {
 		return s
 	}
 	s.clearComponents()
+	added := map[uint32]bool{}
 	for _, key := range keys {
-		if at, known := d.index[key]; known {
+		if at, known := d.positionOf(key); known && !added[at] {
+			added[at] = true
 			s.add(d.at(at))
 		}
 	}
@@ -135,20 +137,11 @@ func (a *appender) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// positions maps each key to its position.
-func (s *Snapshot) positions() map[string]uint32 {
-	at := make(map[string]uint32, s.Len())
-	for i, c := range s.components() {
-		at[c.Key] = uint32(i)
-	}
-	return at
-}
-
 func (s *Snapshot) components() iter.Seq2[int, *Component] {
 	return func(yield func(int, *Component) bool) {
-		for i, p := range s.pages {
+		for i, p := range s.slabs {
 			for j, c := range p.components {
-				if !yield(i*pageLen+j, c) {
+				if !yield(i*slabLen+j, c) {
 					return
 				}
 			}
@@ -171,16 +164,16 @@ func (s *Snapshot) WithoutTombstones() *Snapshot {
 
 // clearComponents empties a snapshot under construction.
 func (s *Snapshot) clearComponents() {
-	s.pages, s.order = nil, nil
+	s.slabs, s.order = nil, nil
 	s.size, s.memory, s.savedMemory = 0, 0, 0
 }
 
 // add adds a component to a snapshot under construction.
 func (s *Snapshot) add(c *Component) {
-	if s.Len()%pageLen == 0 {
-		s.pages = append(s.pages, &page{epoch: s.epoch})
+	if s.Len()%slabLen == 0 {
+		s.slabs = append(s.slabs, &slab{epoch: s.epoch})
 	}
-	p := s.pages[len(s.pages)-1]
+	p := s.slabs[len(s.slabs)-1]
 	p.components = append(p.components, c)
 	for f := range c.Fields() {
 		p.latest = max(p.latest, f.Timestamp)
@@ -189,12 +182,12 @@ func (s *Snapshot) add(c *Component) {
 	s.memory += c.memory()
 }
 
-// Page is a part of a snapshot: up to 16 keys that stay together for the life
+// Slab is a part of a snapshot: up to 16 keys that stay together for the life
 // of the room, so that a change can be saved without the rest.
-type Page struct{ p *page }
+type Slab struct{ p *slab }
 
-// AppendJSON appends the page as {"state":{…},"timestamps":{…}}, with "authors" if it has any.
-func (p Page) AppendJSON(b []byte) []byte {
+// AppendJSON appends the slab as {"state":{…},"timestamps":{…}}, with "authors" if it has any.
+func (p Slab) AppendJSON(b []byte) []byte {
 	size := 0
 	for _, c := range p.p.components {
 		size += c.TextSize()
@@ -204,15 +197,15 @@ func (p Page) AppendJSON(b []byte) []byte {
 	b, _ = appendStates(b, p.p.components, true)
 	b = append(b, `},"timestamps":{`...)
 	b, _ = appendAllTimestamps(b, p.p.components, true)
-	return append(appendAllAuthors(append(b, '}'), []*page{p.p}), '}')
+	return append(appendAllAuthors(append(b, '}'), []*slab{p.p}), '}')
 }
 
-// Pages yields the number and the content of every page that changed after the
+// Slabs yields the number and the content of every slab that changed after the
 // timestamp; -1 yields all.
-func (s *Snapshot) Pages(after int64) iter.Seq2[int, Page] {
-	return func(yield func(int, Page) bool) {
-		for i, p := range s.pages {
-			if p.latest > after && !yield(i, Page{p}) {
+func (s *Snapshot) Slabs(after int64) iter.Seq2[int, Slab] {
+	return func(yield func(int, Slab) bool) {
+		for i, p := range s.slabs {
+			if p.latest > after && !yield(i, Slab{p}) {
 				return
 			}
 		}
@@ -227,10 +220,10 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	b = append(b, `{"timestamp":`...)
 	b = strconv.AppendInt(b, s.timestamp, 10)
 	b = append(b, `,"state":{`...)
-	b = s.writePages(out, b, appendStates)
+	b = s.writeSlabs(out, b, appendStates)
 	b = append(b, `},"timestamps":{`...)
-	b = s.writePages(out, b, appendAllTimestamps)
-	b = appendAuthors(append(b, '}'), s.pages, func(b []byte, add appendComponents) []byte { return s.writePages(out, b, add) })
+	b = s.writeSlabs(out, b, appendAllTimestamps)
+	b = appendAuthors(append(b, '}'), s.slabs, func(b []byte, add appendComponents) []byte { return s.writeSlabs(out, b, add) })
 	e := s.extras()
 	if e.Changed = 0; !s.hasTombstones(fewTombstones) {
 		e.Written = nil
@@ -245,10 +238,10 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 
 type appendComponents func(b []byte, list []*Component, first bool) ([]byte, bool)
 
-func (s *Snapshot) writePages(out *counter, b []byte, each appendComponents) []byte {
+func (s *Snapshot) writeSlabs(out *counter, b []byte, each appendComponents) []byte {
 	first := true
-	for _, p := range s.pages {
-		for i := range p.components { // a page with a few long strings can be as large as a whole document
+	for _, p := range s.slabs {
+		for i := range p.components { // a slab with a few long strings can be as large as a whole document
 			b, first = each(b, p.components[i:i+1], first)
 			if len(b) >= 48<<10 {
 				out.write(b)

@@ -134,7 +134,7 @@ func TestParseSnapshotDoesNotRetainInput(t *testing.T) {
 
 func TestWithoutTombstones(t *testing.T) {
 	var all, live []string
-	for i := range 5 * pageLen {
+	for i := range 5 * slabLen {
 		key := fmt.Sprintf(`"k%d":`, i)
 		if i%3 == 0 {
 			all = append(all, key+`{"_exists":false}`)
@@ -225,7 +225,7 @@ func TestDiffSinceAnyNumber(t *testing.T) {
 		{3, ``}, {4, ``}, {1e300, ``}, {math.Inf(1), ``}, {math.NaN(), ``},
 	} {
 		s := doc.Snapshot()
-		b, some := s.pages.AppendDiff(nil, Missed{Since: c.since})
+		b, some := s.slabs.AppendDiff(nil, Missed{Since: c.since})
 		if want := c.want; want == "" {
 			if some || string(b) != "{}" {
 				t.Errorf("since %v: %s", c.since, b)
@@ -233,7 +233,7 @@ func TestDiffSinceAnyNumber(t *testing.T) {
 		} else if !some || string(b) != want {
 			t.Errorf("since %v: %s, want %s", c.since, b, want)
 		}
-		if doc.pages.WrittenAfter(c.since) != some {
+		if doc.slabs.WrittenAfter(c.since) != some {
 			t.Errorf("since %v: WrittenAfter %v", c.since, !some)
 		}
 	}
@@ -265,9 +265,9 @@ func FuzzParseSnapshot(f *testing.F) {
 		if a, b := enginetest.JSON(t, s), enginetest.JSON(t, again); len(a) != len(b) {
 			t.Fatalf("%s\nis read as\n%s", a, b)
 		}
-		for _, p := range doc.pages {
+		for _, p := range doc.slabs {
 			for _, c := range p.components {
-				at, known := same.index[c.Key]
+				at, known := same.positionOf(c.Key)
 				if !known {
 					if c.kind != absent || c.hasTimestamps() {
 						t.Fatalf("%s is lost", c.Key)
@@ -308,7 +308,7 @@ func (l *maxWriteRecorder) Write(b []byte) (int, error) {
 func TestLongTextsAreWrittenOneByOne(t *testing.T) {
 	const long = 100 << 10
 	d := New()
-	for i := range 3 * pageLen {
+	for i := range 3 * slabLen {
 		m, err := patch.Parse(fmt.Appendf(nil, `[{"k%d":{"_exists":true,"t":%q}}]`, i, strings.Repeat("x", long)), patch.NoLimits)
 		if err != nil || !d.Apply(&m.Document, int64(i+1)) {
 			t.Fatal("the document cannot be made", err)
@@ -316,23 +316,23 @@ func TestLongTextsAreWrittenOneByOne(t *testing.T) {
 	}
 	var l maxWriteRecorder
 	n, err := d.Snapshot().WriteTo(&l)
-	if err != nil || n < 3*pageLen*long || l.bytes > 2*long {
+	if err != nil || n < 3*slabLen*long || l.bytes > 2*long {
 		t.Errorf("of %d bytes up to %d were written at a time: %v", n, l.bytes, err)
 	}
 }
 
 // Pending requests for a large document do not each use extra memory.
-func TestIdenticalSnapshotsSharePages(t *testing.T) {
+func TestIdenticalSnapshotsShareSlabs(t *testing.T) {
 	d := New()
-	for i := range 100 * pageLen {
+	for i := range 100 * slabLen {
 		d.insert(fmt.Sprintf(`"%d"`, i), 1)
 	}
 	first, second := d.Snapshot(), d.Snapshot()
-	if &first.pages[0] != &second.pages[0] {
+	if &first.slabs[0] != &second.slabs[0] {
 		t.Error("each snapshot has a list of its own")
 	}
 	d.writable(0, true, nil, 2).kind = live
-	if third := d.Snapshot(); first.pages[0] == third.pages[0] || first.pages[0].components[0].kind == live {
+	if third := d.Snapshot(); first.slabs[0] == third.slabs[0] || first.slabs[0].components[0].kind == live {
 		t.Error("a snapshot changes with the document")
 	}
 	d.insert(`"new"`, 3)

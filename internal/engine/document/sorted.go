@@ -31,7 +31,7 @@ func LiveByEntity(s *Snapshot) func(from string) iter.Seq[*Component] {
 	}
 }
 
-func (s *Snapshot) at(i uint32) *Component { return s.pages[i/pageLen].components[i%pageLen] }
+func (s *Snapshot) at(i uint32) *Component { return s.slabs[i/slabLen].components[i%slabLen] }
 
 func (s *Snapshot) entityAt(i uint32) string {
 	key := s.at(i).Key

@@ -63,20 +63,20 @@ func TouchOf(before, after bool) Touch {
 	return 0
 }
 
-// Selection says which changes a revert undoes, from the timestamp [Source.From] on.
-type Selection struct {
+// Scope says which changes a revert undoes, from the timestamp [Source.From] on.
+type Scope struct {
 	Subject string `json:"subject,omitempty"`
 	Client  string `json:"client,omitempty"`
 	Last    int64  `json:"last,omitempty"`   // the timestamp of the last of them
 	Redoes  bool   `json:"redoes,omitempty"` // one of them is a restore or a revert
-	// Authors takes the place of Subject and Client if there are several authors. The pointer keeps a Selection comparable.
-	Authors *[]Selection `json:"authors,omitempty"`
+	// Authors takes the place of Subject and Client if there are several authors. The pointer keeps a Scope comparable.
+	Authors *[]Scope `json:"authors,omitempty"`
 }
 
 // Names reports whether an author is among those of the selection.
-func (s Selection) Names(by Author) bool {
+func (s Scope) Names(by Author) bool {
 	if s.Authors != nil {
-		return slices.ContainsFunc(*s.Authors, func(one Selection) bool { return one.Names(by) })
+		return slices.ContainsFunc(*s.Authors, func(one Scope) bool { return one.Names(by) })
 	}
 	return (s.Subject == "" || s.Subject == by.Subject || s.Subject == by.User) && (s.Client == "" || s.Client == by.Client)
 }
@@ -85,5 +85,5 @@ func (s Selection) Names(by Author) bool {
 // restored shape is deleted again, the values do not show whether its creation or its restore was undone.
 type Source struct {
 	From int64 `json:"from"` // the earliest timestamp
-	Selection
+	Scope
 }

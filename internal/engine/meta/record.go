@@ -94,6 +94,8 @@ type Added struct {
 	Time int64 `json:"time"` // a [Clock]
 	// Provisional means that they came from a role that may not change other people's entities. So their authors' values win.
 	Provisional bool `json:"provisional,omitempty"`
+	// OnlyOwn means the same for the components whose keys end in one of these ways.
+	OnlyOwn []string `json:"onlyOwn,omitempty"`
 }
 
 // Info describes a room.

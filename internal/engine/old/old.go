@@ -91,3 +91,7 @@ func (e Edition) SharesReceipts() bool { return e.before(5) }
 
 // LacksConditions means that an edit is applied whatever its conditions say.
 func (e Edition) LacksConditions() bool { return e.before(7) }
+
+// LacksComponentRights means that onlyOwn and authors have no effect, that presence does not follow a session's role, and that
+// a role cannot delete an entity with a component which it may not write.
+func (e Edition) LacksComponentRights() bool { return e.before(7) }

@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/clientview"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -79,12 +79,17 @@ const (
 func (d *Diff) Kind() DiffKind { return d.kind }
 
 // Frame builds the message. It returns the zero Frame if there is nothing to send.
-func (d *Diff) Frame() wire.Frame {
+func (d *Diff) Frame() wire.Frame { return FrameOf(d, false) }
+
+// FrameOf is [Diff.Frame]. With mayDeflate, a long answer to a reconnect is compressed while it is built.
+func FrameOf(d *Diff, mayDeflate bool) wire.Frame {
 	switch s := d.snapshot; {
 	case d.kind != DiffDocument:
 		return d.frame()
 	case d.whole:
 		return wire.Seal(document.AppendJSON(wire.Begin(s.Size()+64), s))
+	case mayDeflate:
+		return d.catchUp.build(new(wire.Deflater), document.ComponentsOf(s), s.Timestamp(), document.DiffSize(s, d.catchUp.Since))
 	default:
 		return d.catchUp.Frame(document.ComponentsOf(s), s.Timestamp(), document.DiffSize(s, d.catchUp.Since))
 	}
@@ -142,10 +147,27 @@ type CatchUp struct {
 
 // Frame builds the message. size is the expected size of its document patch.
 func (c *CatchUp) Frame(components document.Components, timestamp int64, size int) wire.Frame {
-	b := wire.BeginPatch(serverID, size+size/16+len(c.Presence)) // headroom avoids a copy for the last few bytes
+	return c.build(inOneBuffer{}, components, timestamp, size)
+}
+
+// framer turns text into a frame, like a [wire.Deflater].
+type framer interface {
+	Begin(size int) []byte
+	Spill(b []byte) []byte
+	Seal(b []byte) wire.Frame
+}
+
+type inOneBuffer struct{}
+
+func (inOneBuffer) Begin(size int) []byte    { return wire.Begin(size) }
+func (inOneBuffer) Spill(b []byte) []byte    { return b }
+func (inOneBuffer) Seal(b []byte) wire.Frame { return seal(b) }
+
+func (c *CatchUp) build(f framer, components document.Components, timestamp int64, size int) wire.Frame {
+	b := wire.AppendPatchHead(f.Begin(size+size/16+len(c.Presence)+98), serverID) // headroom avoids a copy for the last few bytes
 	empty := len(b)
 	b = append(b, `,"documentPatches":[`...)
-	b, some := components.AppendDiff(b, c.Missed)
+	b, some := components.StreamDiff(b, c.Missed, f.Spill)
 	if some && c.Links {
 		b = clientview.AppendLinks(b, components, c.Since)
 	}
@@ -165,7 +187,7 @@ func (c *CatchUp) Frame(components document.Components, timestamp int64, size in
 		b = append(b, `,"ephemeralPatches":[`...)
 		b = append(pieces.Append(b, c.Presence), ']')
 	}
-	return seal(append(b, '}'))
+	return f.Seal(append(b, '}'))
 }
 
 // Correction returns a message with the state of some components of the document.

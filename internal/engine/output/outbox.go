@@ -1,5 +1,5 @@
 // Package output has all that leaves a room: the effects of an event, the diffs that are built outside the room, and the
-// budget that keeps a short message from making the room send much. It knows sessions only by their ids.
+// quota that keeps a short message from making the room send much. It knows sessions only by their ids.
 package output
 
 import (
@@ -29,20 +29,20 @@ func (e *Effect) Held() int {
 // Outbox collects the effects of a room's current event. The zero value is ready for use.
 type Outbox struct {
 	Effects []Effect // in order
-	Budget  Budget
+	Quota   Quota
 }
 
 // Begin starts an event.
 func (o *Outbox) Begin() {
 	clear(o.Effects)
 	o.Effects = o.Effects[:0]
-	o.Budget.suspend()
+	o.Quota.suspend()
 }
 
-// Add adds an effect. A broadcast counts against the budget.
+// Add adds an effect. A broadcast counts against the quota.
 func (o *Outbox) Add(e Effect) {
 	if e.To == "" {
-		o.Budget.spend(e.Frame.Len())
+		o.Quota.spend(e.Frame.Len())
 	}
 	o.Effects = append(o.Effects, e)
 }
@@ -57,7 +57,7 @@ func (o *Outbox) Broadcast(except string, f wire.Frame) { o.Add(Effect{Except: e
 
 // Multicast is Broadcast for some sessions.
 func (o *Outbox) Multicast(to []string, f wire.Frame) {
-	o.Budget.spend(f.Len())
+	o.Quota.spend(f.Len())
 	for _, session := range to {
 		o.Send(session, f)
 	}

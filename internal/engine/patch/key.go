@@ -42,6 +42,24 @@ func FieldIn(fields []wire.Field, name []byte) *wire.Field {
 	return nil
 }
 
+// WithField returns a copy of fields in which a name has a value, or which lacks the name if the value is nil.
+func WithField(fields []wire.Field, name, value []byte) []wire.Field {
+	fields = slices.DeleteFunc(slices.Clone(fields), func(f wire.Field) bool { return string(f.Name) == string(name) })
+	if value == nil {
+		return fields
+	}
+	return append(fields, wire.Field{Name: name, Value: value})
+}
+
+// A tombstone's notes are fields without values, in whose names the room keeps something for the undo of the deletion.
+const (
+	HadNote   = `"weft:had:` // the start of a name
+	NeverNote = `"weft:never"`
+)
+
+// IsNote reports whether a field's name is that of a tombstone's note.
+func IsNote(name string) bool { return name == NeverNote || strings.HasPrefix(name, HadNote) }
+
 // IsSingleton reports whether a key is a singleton's.
 func IsSingleton[T string | []byte](key T) bool {
 	const prefix = `"SINGLETON/`

@@ -23,7 +23,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 	"github.com/weftsync/weft/internal/wire"
 )
 

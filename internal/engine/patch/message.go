@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 	"github.com/weftsync/weft/internal/wire"
 )
 

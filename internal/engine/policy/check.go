@@ -10,6 +10,7 @@ import (
 // checks lists the checks in order. Each sees the patches as the earlier checks have left them, and nothing else of their work.
 var checks = [...]func(*Checker){
 	(*Checker).enforceRole,
+	(*Checker).setAuthors,
 	(*Checker).keepPresenceApart,
 	(*Checker).limitEntities,
 	(*Checker).limitPresence,
@@ -32,8 +33,11 @@ func (c *Checker) Check(d *document.Document, r *rules.Logged, w *Write) Verdict
 	c.rules = r
 	c.write = *w
 	c.verdict = Verdict{Document: w.Document, Presence: w.Presence}
-	if w.Role != nil {
-		c.may.reset(d, r, w)
+	if w.Role == nil && w.ByPage && len(r.Authors) > 0 { // that rule binds every page
+		c.write.Role = rules.Writer
+	}
+	if c.write.Role != nil {
+		c.may.reset(d, r, &c.write)
 	}
 	for _, check := range checks {
 		check(c)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/old"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/rules"
 	"github.com/weftsync/weft/internal/wire"
@@ -18,9 +19,9 @@ type Confirmer struct {
 
 // NewConfirmer returns the confirmer for a subject in a role. claimed has the entities that the answer makes the
 // subject's.
-func NewConfirmer(d *document.Document, r *rules.Logged, role *rules.Role, subject string, claimed document.Authors) *Confirmer {
+func NewConfirmer(d *document.Document, r *rules.Logged, role *rules.Role, subject string, claimed document.Authors, edition old.Edition) *Confirmer {
 	w := &Confirmer{claimed: claimed}
-	w.may.reset(d, r, &Write{Role: role, Subject: subject})
+	w.may.reset(d, r, &Write{Role: role, Subject: subject, Old: edition})
 	return w
 }
 
@@ -30,17 +31,18 @@ func (w *Confirmer) MayConfirm(key, field []byte) bool {
 	c := a.doc.Live(key)
 	entity, author := a.entity(key, c)
 	author = cmp.Or(author, w.claimed[entity])
-	if !a.role.Writes(key) || a.isLocked(entity) {
+	takenAlong := c == nil && a.takesAlong(author) && !a.exists(entity)
+	if !a.role.Writes(key) && !takenAlong || a.isLocked(entity) {
 		return false
 	}
 	if c == nil {
-		return a.inScope(a.role.Delete, author)
+		return a.inScope(a.role.DeleteOf(key), author)
 	}
-	if a.inScope(a.role.Change, author) {
+	if a.inScope(a.role.ChangeOf(key), author) {
 		return true
 	}
 	f := wire.Field{Name: field}
-	if !a.follows(entity) || patch.IsExists(f) || patch.IsVersion(f) {
+	if !a.follows(entity, key) || patch.IsExists(f) || patch.IsVersion(f) {
 		return false
 	}
 	stored := cmp.Or(a.doc.Value(c, field).Raw(), someNumbers)

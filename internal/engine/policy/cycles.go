@@ -52,7 +52,8 @@ func (c *Checker) mayClearLink(child *document.Component) bool {
 	if c.write.Role == nil {
 		return true
 	}
-	return c.may.forbidsChange([]byte(child.Key), child) == "" && !c.may.mayOnlyMove(child.Author())
+	key := []byte(child.Key)
+	return c.may.forbidsChange(key, child) == "" && !c.may.mayOnlyMove(key, child.Author())
 }
 
 // candidates returns the entities of a cycle whose link may be cleared. A returning client ignores the correction of a

@@ -1,4 +1,4 @@
-// Package policy enforces the rules that need the document: roles, locks, the number of entities, and trees. It reads
+// Package policy enforces the rules that need the document: roles, locks, authors, the number of entities, and trees. It reads
 // a document and a [Write], changes neither, and returns a [Verdict]. It knows no session and sends nothing.
 //
 // The rules about single values, such as types, bounds and HTML, need no document. They are in package rules, and the
@@ -44,6 +44,8 @@
 //	locks.go        which entities and fields are locked
 //	follows.go      how far a role may change another person's arrow
 //	roles.go        which entries of a write a role loses
+//	whole.go        which components the deletion of a whole entity takes along
+//	authors.go      the fields that name an entity's author
 //	selections.go   on which entities a role may have presence
 //	confirm.go      which values a role may confirm in a resync
 //	entities.go     the limit on the number of entities

@@ -11,21 +11,21 @@ import (
 // may change the shape may move those arrows, but do nothing else to them.
 
 // follows reports whether an entity follows another entity that the writer may change, as an arrow follows its
-// shape. The other entity may have been deleted.
-func (a *permissions) follows(entity string) bool {
+// shape. The other entity may have been deleted. key is the component to be moved, whose scope counts.
+func (a *permissions) follows(entity string, key []byte) bool {
 	for i := range a.rules.Follows {
 		target := patch.EntityIn(a.value(entity, &a.rules.Follows[i]))
-		if target != "" && a.inScope(a.role.Change, a.doc.Authors()[target]) && !a.isLocked(target) {
+		if target != "" && a.inScope(a.role.ChangeOf(key), a.doc.Authors()[target]) && !a.isLocked(target) {
 			return true
 		}
 	}
 	return false
 }
 
-// mayOnlyMove reports whether the writer may do no more than move the entities of an author. The caller has
-// checked that it may write them at all.
-func (a *permissions) mayOnlyMove(author document.Author) bool {
-	return !a.old.HasLooseRoles() && !a.inScope(a.role.Change, author)
+// mayOnlyMove reports whether the writer may do no more than move a component of an author's entity. The caller has
+// checked that it may write the component at all.
+func (a *permissions) mayOnlyMove(key []byte, author document.Author) bool {
+	return !a.old.HasLooseRoles() && !a.inScope(a.role.ChangeOf(key), author)
 }
 
 // beyondMoving returns the fields by which an entry would do more than move its entity, and the fields that make no

@@ -56,11 +56,14 @@ func (a *permissions) entity(key []byte, c *document.Component) (entity string, 
 }
 
 // exists reports whether the document has any component of an entity.
-func (a *permissions) exists(entity string) bool {
+func (a *permissions) exists(entity string) bool { return a.count(entity) > 0 }
+
+// count returns the number of an entity's components.
+func (a *permissions) count(entity string) int {
 	if a.entities == nil {
 		a.entities = a.doc.Entities()
 	}
-	return a.entities.Components(entity) > 0
+	return a.entities.Components(entity)
 }
 
 // inScope reports whether a scope (all, own or none) includes the entities of an author.
@@ -79,7 +82,7 @@ func (a *permissions) forbidsCreation(entity string, p *wire.ComponentPatch) str
 	switch {
 	case !a.role.Create, !a.role.Writes(p.Key):
 		return rules.ByRole
-	case wasAnothers && a.role.Change != rules.All:
+	case wasAnothers && a.role.ChangeOf(p.Key) != rules.All:
 		return rules.ByRole
 	case a.lockedFields(p, nil) != nil:
 		return rules.ByLock
@@ -88,10 +91,10 @@ func (a *permissions) forbidsCreation(entity string, p *wire.ComponentPatch) str
 }
 
 // forbidsDeletion checks the removal of a component. Every component needs the right to delete, or else a writer
-// could take an entity apart piece by piece.
-func (a *permissions) forbidsDeletion(entity string, c *document.Component) string {
+// could take an entity apart piece by piece. takenAlong means that the writer deletes all of its own entity.
+func (a *permissions) forbidsDeletion(entity string, c *document.Component, takenAlong bool) string {
 	switch key := []byte(c.Key); {
-	case !a.role.Writes(key), !a.inScope(a.role.Delete, c.Author()):
+	case !a.role.Writes(key) && !takenAlong, !a.inScope(a.role.DeleteOf(key), c.Author()):
 		return rules.ByRole
 	case a.isLocked(entity), a.lockedFields(&wire.ComponentPatch{Key: key, Exists: wire.Deletes}, c) != nil:
 		return rules.ByLock
@@ -106,8 +109,8 @@ func (a *permissions) forbidsChange(key []byte, c *document.Component) string {
 	switch {
 	case !a.role.Writes(key):
 		return rules.ByRole
-	case a.inScope(a.role.Change, author):
-	case !canBeMove || !a.follows(entity):
+	case a.inScope(a.role.ChangeOf(key), author):
+	case !canBeMove || !a.follows(entity, key):
 		return rules.ByRole
 	}
 	if a.isLocked(entity) {

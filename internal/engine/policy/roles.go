@@ -25,9 +25,10 @@ type roleCheck struct {
 	may     *permissions // of the writer
 	list    *wire.List   // the write's patches to the document
 
-	rejectedCreates map[string]bool // the entities that the write may not create
-	rejectedDeletes map[string]bool // the entities that it may not delete
-	created         map[string]bool // the keys that earlier patches of the list create
+	rejectedCreates map[string]bool     // the entities that the write may not create
+	rejectedDeletes map[string]bool     // the entities that it may not delete
+	created         map[string]bool     // the keys that earlier patches of the list create
+	removals        map[string]*removal // by entity; nil until it is needed
 }
 
 // enforceRole leaves out the entries and fields that the writer's role forbids.
@@ -61,10 +62,11 @@ func (r *roleCheck) checkEntities() {
 		entity, ok := patch.EntityOf(string(p.Key))
 		switch c := r.may.doc.Live(p.Key); {
 		case !ok: // a singleton is checked as a change
+		case r.staysBehind(entity, p): // it is refused alone
 		case p.Exists == wire.Creates && !r.may.exists(entity):
-			r.rejectEntity(&r.rejectedCreates, entity, p.Key, r.may.forbidsCreation(entity, p))
+			r.rejectEntity(&r.rejectedCreates, entity, p.Key, cmp.Or(r.may.forbidsCreation(entity, p), r.checker.forbidsAddition(p)))
 		case p.Exists == wire.Deletes && c != nil:
-			r.rejectEntity(&r.rejectedDeletes, entity, p.Key, r.may.forbidsDeletion(entity, c))
+			r.rejectEntity(&r.rejectedDeletes, entity, p.Key, r.may.forbidsDeletion(entity, c, r.isTakenAlong(p.Key, entity, c.Author())))
 		}
 	}
 }
@@ -120,13 +122,16 @@ func (r *roleCheck) allows(p *wire.ComponentPatch) bool {
 		return true
 	case p.Exists == wire.Updates && isMissing:
 		return false // the room ignores an update to a missing component, but other clients might not
+	case r.staysBehind(entity, p):
+		r.reject(*p, c, rules.ByRole)
+		return false
 	case c == nil && entity != "" && !r.may.exists(entity): // checkEntities has allowed the creation
 	default:
-		if rule := r.may.forbidsChange(p.Key, c); rule != "" {
+		if rule := cmp.Or(r.may.forbidsChange(p.Key, c), r.checker.forbidsAddition(p)); rule != "" {
 			r.reject(*p, c, rule)
 			return false
 		}
-		if r.may.mayOnlyMove(author) {
+		if r.may.mayOnlyMove(p.Key, author) {
 			stays := r.rejectFields(p, c, r.may.beyondMoving(p, c), rules.ByRole)
 			if !stays {
 				return false
@@ -150,7 +155,7 @@ func (r *roleCheck) allows(p *wire.ComponentPatch) bool {
 // would remember the deletion, so that no resync could bring it back.
 func (r *roleCheck) mayDeleteMissing(key []byte, entity string, author document.Author) bool {
 	author = cmp.Or(author, r.checker.write.Claimed[entity])
-	if !r.may.role.Writes(key) || !r.may.inScope(r.may.role.Delete, author) {
+	if !r.may.role.Writes(key) && !r.isTakenAlong(key, entity, author) || !r.may.inScope(r.may.role.DeleteOf(key), author) {
 		return false
 	}
 	if r.may.old.HasLooseRoles() {

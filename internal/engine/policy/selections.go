@@ -29,21 +29,34 @@ func MaySelect[T string | []byte](s *Selector, key T) bool {
 	if !known {
 		return true
 	}
-	return s.may.inScope(s.may.role.Change, author) && s.mayWrite(string(key[:len(entity)]))
+	return s.may.inScope(s.may.role.Change, author) && s.mayWrite(string(key[:len(entity)]), author)
 }
 
 // mayWrite reports whether an entity is unlocked, and has a component that the role may write.
-func (s *Selector) mayWrite(entity string) bool {
+func (s *Selector) mayWrite(entity string, author document.Author) bool {
 	a := &s.may
 	if a.isLocked(entity) {
 		return false
 	}
+	var barred []string // the components that the role may change only on its own entities
+	if !a.inScope(rules.Own, author) {
+		barred = a.role.OwnSuffixes()
+	}
 	for suffix := range a.role.Suffixes() {
-		if a.component(entity, suffix) != nil {
+		if a.component(entity, suffix) != nil && !slices.Contains(barred, suffix) {
 			return true
 		}
 	}
-	return len(a.role.Components) == 0 // the role may write every component
+	if len(a.role.Components) > 0 {
+		return false
+	}
+	found := 0
+	for _, suffix := range barred {
+		if a.component(entity, suffix) != nil {
+			found++
+		}
+	}
+	return found == 0 || found < a.count(entity)
 }
 
 // Affected says for which entities an entry can end the right to select them.

@@ -32,8 +32,11 @@ type Write struct {
 	Document *wire.List
 	Presence *wire.List
 
-	Role    *rules.Role // nil for a backend, and for a role that forbids nothing
-	Subject string      // the writer, who owns the entities of which it is the author
+	Role *rules.Role // nil for a backend, and for a role that forbids nothing
+	// Subject is the writer, who owns the entities of which it is the author. For a backend's write, it is the user on whose behalf
+	// the backend acts.
+	Subject string
+	ByPage  bool // the write is no backend's
 	// Claimed has the authors of entities that the document has lost, as far as clients have proved them.
 	Claimed document.Authors
 	// Present is the room's presence. It may be nil if the write has no presence.
@@ -48,6 +51,9 @@ type Write struct {
 func (w *Write) breaksOwnLink() bool {
 	return !w.Old.BreaksLaterLinks() && (w.Kind == Resent || w.Kind == Recovered || w.Kind == Revert)
 }
+
+// isFromResync reports whether the write is a part of a client's answer to a resync.
+func (w *Write) isFromResync() bool { return w.Kind == Resent || w.Kind == EditOfLost }
 
 // PresenceKeys is the presence keys that a room's clients have created.
 type PresenceKeys interface {

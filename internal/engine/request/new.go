@@ -11,8 +11,8 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
-	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/memory/pieces"
+	"github.com/weftsync/weft/internal/text/usertext"
 	"github.com/weftsync/weft/internal/wire"
 )
 

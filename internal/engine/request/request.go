@@ -8,7 +8,7 @@ import (
 	"errors"
 
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 )
 
 // Request is an operation on a room that does not come from a session. It is ordered with the
@@ -59,7 +59,7 @@ type Past struct {
 	// Upto is the last timestamp that a revert has taken into account.
 	Upto int64 `json:"upto,omitempty"`
 	// Undoes is for the history, which records what a revert has undone.
-	Undoes meta.Selection `json:"undoes,omitzero"`
+	Undoes meta.Scope `json:"undoes,omitzero"`
 	// Revives lets the request bring back a deleted room.
 	Revives bool `json:"revives,omitempty"`
 }

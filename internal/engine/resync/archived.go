@@ -51,7 +51,7 @@ func (m *Merge) replaced(lost *document.Document, c *document.Component) (whole,
 
 // EditedSince reports whether the room has any value that is more recent than the lost state.
 func (m *Merge) EditedSince() bool {
-	for c := range m.doc.Components().OnPagesAfter(float64(m.rank.saw)) {
+	for c := range m.doc.Components().OnSlabsAfter(float64(m.rank.saw)) {
 		for field := range c.Fields() {
 			if m.rank.recency(field.Timestamp) > m.rank.saw {
 				return true

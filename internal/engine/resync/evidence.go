@@ -130,5 +130,7 @@ func (e *evidence) unsupplied(lost wire.ComponentPatches) (hashes []uint32) {
 
 // ImportedFills returns the answers that an export records, within the bounds of a room's record.
 func ImportedFills(fills []meta.Fill) []meta.Fill {
-	return slices.DeleteFunc(slices.Clone(fills[max(0, len(fills)-maxFills):]), func(f meta.Fill) bool { return max(len(f.Same), len(f.Except), len(f.Again), len(f.Vouched)) > maxSame })
+	return slices.DeleteFunc(slices.Clone(fills[max(0, len(fills)-maxFills):]), func(f meta.Fill) bool {
+		return max(len(f.Same), len(f.Except), len(f.Again), len(f.Vouched), len(f.Added.OnlyOwn)) > maxSame
+	})
 }

@@ -38,6 +38,10 @@ type Sender struct {
 	MayConfirm func(key, field []byte) bool
 	// OnlyCreates means that the role may not change other people's entities, although it may create those that the room lacks.
 	OnlyCreates bool
+	// OnlyOwn means the same for the components whose keys end in one of these ways.
+	OnlyOwn []string
+	// IgnoresOnlyOwn is set in the editions that do not read [meta.Added.OnlyOwn].
+	IgnoresOnlyOwn bool
 	// Reclaimed has the entities that other answers have brought back, and of which the client becomes the author; see [Claimed].
 	Reclaimed document.Authors
 	// Old is nil, except in the editions that trust some answers.
@@ -82,7 +86,7 @@ func (m *Merge) Record(wrote bool) { m.evidence.record(m.Lost, wrote) }
 
 func newMerge(d *document.Document, r *Pending, from Sender) *Merge {
 	m := &Merge{doc: d, from: from, asked: r.Asked, own: r.ownEdits(), rank: newRanking(d, r.Saw, from)}
-	m.evidence = evidence{rank: m.rank, own: m.own, from: from, added: meta.Added{From: d.Len(), Time: from.Now, Provisional: from.OnlyCreates}}
+	m.evidence = evidence{rank: m.rank, own: m.own, from: from, added: meta.Added{From: d.Len(), Time: from.Now, Provisional: from.OnlyCreates, OnlyOwn: from.OnlyOwn}}
 	return m
 }
 

@@ -15,8 +15,8 @@ type ranking struct {
 	since int64           // the client agrees with the room up to here
 	sawOf map[int64]int64 // for the timestamp of each earlier merge, the timestamp that its client had seen
 
-	reclaimed   document.Authors // see [Sender.Reclaimed]
-	provisional map[int64]bool   // the timestamps of the merges that do not count for those entities
+	reclaimed document.Authors     // see [Sender.Reclaimed]
+	added     map[int64]meta.Added // by the timestamp of each earlier merge; it says whether the merge counts for those entities
 
 	superseded bool // the room has been restored or deleted since the client saw it
 	erased     bool // the room has been erased since, so it takes nothing at all
@@ -34,21 +34,24 @@ func newRanking(d *document.Document, saw int64, from Sender) *ranking {
 	agreed, _ := d.Gaps.Agreed(float64(saw))
 	record := d.Record()
 	r := &ranking{
-		doc:         d,
-		saw:         saw,
-		since:       min(int64(agreed), saw-1),
-		sawOf:       map[int64]int64{},
-		superseded:  saw < record.Superseded,
-		erased:      saw < record.Erased,
-		confirmed:   map[uint32]bool{},
-		reclaimed:   from.Reclaimed,
-		provisional: map[int64]bool{},
-		vouched:     map[string]bool{},
-		hidden:      map[uint32]bool{},
+		doc:        d,
+		saw:        saw,
+		since:      min(int64(agreed), saw-1),
+		sawOf:      map[int64]int64{},
+		superseded: saw < record.Superseded,
+		erased:     saw < record.Erased,
+		confirmed:  map[uint32]bool{},
+		reclaimed:  from.Reclaimed,
+		added:      map[int64]meta.Added{},
+		vouched:    map[string]bool{},
+		hidden:     map[uint32]bool{},
 	}
 	for _, earlier := range record.Fills {
 		if from.Old != nil { // a node of an earlier release does not read this list
 			earlier.Vouched = nil
+		}
+		if from.IgnoresOnlyOwn {
+			earlier.Added.OnlyOwn = nil
 		}
 		theirs, _ := d.Gaps.Agreed(float64(earlier.Saw))
 		r.add(earlier, theirs == agreed)
@@ -61,7 +64,7 @@ func (r *ranking) add(earlier meta.Fill, sameGap bool) {
 	sawMore := earlier.Saw > r.saw
 	if earlier.At != 0 {
 		r.sawOf[earlier.At] = earlier.Saw
-		r.provisional[earlier.At] = earlier.Added.Provisional
+		r.added[earlier.At] = earlier.Added
 	}
 	include(r.confirmed, earlier.Again, sawMore)
 	include(r.hidden, earlier.Except, sawMore)
@@ -110,7 +113,11 @@ func (r *ranking) roomWins(key, field []byte, timestamp int64) bool {
 // isProvisional reports whether a value is only another user's copy of the client's own component. That user's role let
 // it create the component, and so says nothing about whose values are right.
 func (r *ranking) isProvisional(key []byte, timestamp int64) bool {
-	if !r.provisional[timestamp] || r.reclaimed[patch.GroupOf(string(key))] == document.NoAuthor {
+	entity := patch.GroupOf(string(key))
+	if r.reclaimed[entity] == document.NoAuthor {
+		return false
+	}
+	if added := r.added[timestamp]; !added.Provisional && !slices.Contains(added.OnlyOwn, string(key[len(entity):])) {
 		return false
 	}
 	c := r.doc.Live(key)

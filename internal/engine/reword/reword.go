@@ -24,13 +24,13 @@ import (
 // maxCopied limits the bytes of a stored component or value that are copied into a client's write.
 const maxCopied = 64 << 10
 
-// Budget reports whether some stored bytes may be copied into the write, and counts them if so. Everyone is sent the
+// Quota reports whether some stored bytes may be copied into the write, and counts them if so. Everyone is sent the
 // result, so it must be called for every copy.
-type Budget func(size int) bool
+type Quota func(size int) bool
 
 // KeepSingletons rewords a write so that it deletes no singleton, and so that an update creates a singleton that is
 // missing. The writer may then show those singletons wrongly, so it is sent them.
-func KeepSingletons(d *document.Document, w *patch.Write, mayCopy Budget) {
+func KeepSingletons(d *document.Document, w *patch.Write, mayCopy Quota) {
 	l, byClient := &w.Document, !w.From(patch.Backend)
 	var reworded wire.ComponentPatches
 	var created map[string]bool // by an earlier patch of the list
@@ -117,7 +117,7 @@ func PartsAsUpdates(d *document.Document, w *patch.Write) {
 // ClientPartsAsUpdates is PartsAsUpdates for a client's write. The writer treats a reworded entry as the whole
 // component, so it is sent the component. A short message must not send much to everyone, so other clients get an
 // existing component whole only if it is small and its version changes.
-func ClientPartsAsUpdates(d *document.Document, w *patch.Write, mayCopy Budget) {
+func ClientPartsAsUpdates(d *document.Document, w *patch.Write, mayCopy Quota) {
 	l := &w.Document
 	repeated := repeatedKeys(l)
 	var exists map[string]bool // of the repeated keys, after the earlier patches of the list
@@ -167,9 +167,9 @@ func ClientPartsAsUpdates(d *document.Document, w *patch.Write, mayCopy Budget) 
 // applies such a delta to the object's values, and the document to an empty list. The same goes for a missing list, for
 // which a client has a default or a refused value.
 //
-// The list replaces the object, so the first expansion is not counted against the budget: the message that stored the
+// The list replaces the object, so the first expansion is not counted against the quota: the message that stored the
 // object was as large. Without that, values would be lost.
-func ExpandDeltasOnObjects(d *document.Document, l *wire.List, mayCopy Budget) {
+func ExpandDeltasOnObjects(d *document.Document, l *wire.List, mayCopy Quota) {
 	if l.Deltas == 0 {
 		return
 	}
@@ -227,7 +227,7 @@ func repeatedKeys(l *wire.List) map[string]bool {
 // AdoptRefusedFields handles the fields that the client's own node has left out because their values break the
 // rules. It moves them from the message's list of corrections to w.CorrectFields. Other clients would reset such a
 // field if a whole component lacked it, so a whole component gets the document's value instead.
-func AdoptRefusedFields(d *document.Document, w *patch.Write, mayCopy Budget) {
+func AdoptRefusedFields(d *document.Document, w *patch.Write, mayCopy Quota) {
 	refused := map[string][]wire.Field{}
 	for _, p := range patch.Entries(&w.Correct) {
 		if len(p.Fields) > 1 && string(p.Fields[0].Name) == string(rules.OnlyFields.Name) {

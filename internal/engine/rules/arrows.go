@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/weftsync/weft/internal/jsonequal"
+	"github.com/weftsync/weft/internal/text/jsonvalue"
 )
 
 // Whoever may move a shape may also move the arrows that are attached to it, but not restyle them. So this file tells an
@@ -60,7 +60,7 @@ func (a *Access) OnlyMoves(key, name, before, after []byte) bool {
 	case styled && style.coversWholeComponent():
 		return false
 	case fieldDefault != nil:
-		return len(before) == 0 && jsonequal.Values(fieldDefault, after)
+		return len(before) == 0 && jsonvalue.Equal(fieldDefault, after)
 	case listDefault != nil && len(before) == 0:
 		return sameLast(listDefault, after)
 	case listDefault != nil:
@@ -121,5 +121,5 @@ func (s *Set) Reroutes(key, name string, value []byte) bool {
 // MayBeDefault reports whether a value is a field's default, or the schema lacks the field.
 func (s *Set) MayBeDefault(key, name string, value []byte) bool {
 	f, ok := s.lookupField(key, name)
-	return !ok || f.def == nil || jsonequal.Values(f.def.fallback(), value)
+	return !ok || f.def == nil || jsonvalue.Equal(f.def.fallback(), value)
 }

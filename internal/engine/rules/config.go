@@ -12,6 +12,9 @@ type Config struct {
 	Identity      []Claimed            // fields of presence that come from the session's token
 	Warnings      []string             // see [Rules.Warnings]
 
+	// Ties has pairs of fields of one entity that make sense only together. A revert takes back both or neither.
+	Ties [][2]Field
+
 	// When a shape moves, the editor recomputes the arrows that are attached to it. These lists tell such automatic
 	// changes from those that a user has made.
 	Manual     []Field // only users change them

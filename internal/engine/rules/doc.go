@@ -48,6 +48,7 @@
 //
 //	logged.go     the rules that need the document
 //	roles.go      roles and locks
+//	old.go        the same rules as an earlier edition reads them
 //	arrows.go     which changes only move an arrow
 //	field.go      how a rule names a field
 //	text.go       keys and strings as JSON

@@ -13,6 +13,9 @@ type Claimed struct {
 	Claim string // its name in the token
 }
 
+// RoleClaim is the claim that stands for the role which a session has at present, whatever its token says.
+const RoleClaim = "role"
+
 // Identified is the result of [Set.Identify].
 type Identified struct {
 	// Violations are the fields for which the page has sent another identity. A page that sends nothing breaks no rule.

@@ -25,9 +25,29 @@ type Logged struct {
 	// Typed means that there is a schema. It tells the room that rules are in force, even if none needs the document.
 	Typed bool `json:"typed,omitempty"`
 	Access
+	// Authors has the fields that name their entity's author. They hold with and without roles.
+	Authors []AuthorField `json:"authors,omitempty"`
+	// RoleFields has the fields of presence that name the session's role.
+	RoleFields []FieldRef `json:"roleFields,omitempty"`
 
 	text         []byte // the JSON of these rules; nil if they check nothing
 	presenceText []byte // the same for those that apply to presence
+
+	older *Logged // see [Logged.WithoutComponentRights]; nil if these rules have none
+}
+
+// AuthorField is a field that the room sets to the subject of its entity's author.
+type AuthorField struct {
+	FieldRef
+	MaxLength int `json:"max,omitempty"` // in bytes; 0 if the schema does not give it
+}
+
+// ValueFor returns a subject as the field holds it, in JSON.
+func (f *AuthorField) ValueFor(subject string) []byte {
+	if f.MaxLength > 0 {
+		subject = truncate(subject, f.MaxLength)
+	}
+	return wire.AppendQuoted(nil, subject)
 }
 
 // Tree is a field that holds the id of its entity's parent.
@@ -58,6 +78,10 @@ func (t *Tree) Concerns(p *wire.ComponentPatch) bool {
 // prepare fills in the unexported fields.
 func (l *Logged) prepare() {
 	l.Access.prepare()
+	for i := range l.Authors {
+		l.Authors[i].prepare()
+	}
+	l.RoleFields = prepared(l.RoleFields)
 	l.Trees = slices.Clone(l.Trees)
 	for i := range l.Trees {
 		t := &l.Trees[i]
@@ -75,8 +99,12 @@ func (l *Logged) prepare() {
 		return text
 	}
 	l.text = encode(l)
-	l.presenceText = encode(&Logged{Report: l.Report, MaxEntities: l.MaxEntities, Access: l.forPresence()})
+	l.presenceText = encode(&Logged{Report: l.Report, MaxEntities: l.MaxEntities, Access: l.forPresence(), RoleFields: l.RoleFields})
+	l.prepareOlder()
 }
+
+// UsesAuthors reports whether any rule depends on the authors of entities.
+func (l *Logged) UsesAuthors() bool { return l.usesAuthors || len(l.Authors) > 0 }
 
 // LoggedOf returns the part of r that needs the document, or nil if there is none. r may be nil.
 func LoggedOf(r *Rules) *Logged {

@@ -3,6 +3,7 @@ package rules
 import (
 	"iter"
 	"maps"
+	"slices"
 )
 
 // Access says who may change what. Without roles, every writer may do everything.
@@ -16,7 +17,7 @@ type Access struct {
 	// Styles has, by component, the fields that only a user changes, such as a color. Such a move must leave them alone.
 	Styles map[string]Style `json:"styles,omitempty"`
 
-	usesAuthors bool // see [Access.UsesAuthors]
+	usesAuthors bool // some role has a right to its own entities only
 }
 
 // Role is what a session may do to a document.
@@ -27,8 +28,11 @@ type Role struct {
 	Unlock bool  `json:"u,omitempty"` // locks do not bind it
 	// Components, unless it is empty, has the only components that the role may write.
 	Components []string `json:"k,omitempty"`
+	// OnlyOwn has the components for which the scope [All] means [Own].
+	OnlyOwn []string `json:"o,omitempty"`
 
-	suffixes map[string]bool // how the keys of Components end; nil if the role may write all
+	suffixes    map[string]bool // how the keys of Components end; nil if the role may write all
+	ownSuffixes []string        // how the keys of OnlyOwn end, sorted
 }
 
 // Scope says whose entities a role may change or delete. The zero value means none.
@@ -50,6 +54,9 @@ type Lock struct {
 // Reader is the role of a session that has none of the file's.
 var Reader = new(Role)
 
+// Writer is the role of a session where there are no roles.
+var Writer = &Role{Create: true, Change: All, Delete: All, Unlock: true}
+
 // Role returns the role with a name, which is empty for the default.
 func (a *Access) Role(name string) *Role {
 	if name == "" {
@@ -63,16 +70,29 @@ func (a *Access) Role(name string) *Role {
 
 // IsUnrestricted reports whether a role may do everything.
 func (a *Access) IsUnrestricted(r *Role) bool {
-	writesAll := r.Create && r.Change == All && r.Delete == All && r.suffixes == nil
+	writesAll := r.Create && r.Change == All && r.Delete == All && r.suffixes == nil && len(r.OnlyOwn) == 0
 	passesLocks := r.Unlock || len(a.Locks) == 0
 	return writesAll && passesLocks
 }
 
-// UsesAuthors reports whether any role has a right to its own entities only.
-func (a *Access) UsesAuthors() bool { return a.usesAuthors }
-
 // UsesAuthors reports whether the role has a right to its own entities only.
-func (r *Role) UsesAuthors() bool { return r.Change == Own || r.Delete == Own }
+func (r *Role) UsesAuthors() bool { return r.Change == Own || r.Delete == Own || len(r.OnlyOwn) > 0 }
+
+// ChangeOf returns on whose entities the role may change the component with a key.
+func (r *Role) ChangeOf(key []byte) Scope { return r.narrow(r.Change, key) }
+
+// DeleteOf returns from whose entities the role may delete the component with a key.
+func (r *Role) DeleteOf(key []byte) Scope { return r.narrow(r.Delete, key) }
+
+func (r *Role) narrow(scope Scope, key []byte) Scope {
+	if scope == All && slices.Contains(r.ownSuffixes, string(suffixIn(key))) {
+		return Own
+	}
+	return scope
+}
+
+// OwnSuffixes returns how the keys of the role's OnlyOwn end. The caller must not modify the result.
+func (r *Role) OwnSuffixes() []string { return r.ownSuffixes }
 
 // Writes reports whether the component with a key is among those of the role.
 func (r *Role) Writes(key []byte) bool { return r.suffixes == nil || r.suffixes[string(suffixIn(key))] }
@@ -98,6 +118,12 @@ func (a *Access) prepare() {
 				r.suffixes[suffixOf(name)] = true
 			}
 		}
+		var ownSuffixes []string
+		for _, name := range r.OnlyOwn {
+			ownSuffixes = append(ownSuffixes, suffixOf(name))
+		}
+		slices.Sort(ownSuffixes)
+		r.ownSuffixes = slices.Compact(ownSuffixes)
 	}
 	for i := range a.Locks {
 		a.Locks[i].prepare()
@@ -113,7 +139,7 @@ func (a *Access) prepare() {
 // namedComponents returns the components that the access rules name, which must belong to the document.
 func (a *Access) namedComponents() (names []string) {
 	for _, r := range a.Roles {
-		names = append(names, r.Components...)
+		names = slices.Concat(names, r.Components, r.OnlyOwn)
 	}
 	for _, lock := range a.Locks {
 		names = append(names, lock.Component)

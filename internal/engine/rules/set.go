@@ -1,6 +1,9 @@
 package rules
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Set is a Config that is ready for use. It never changes.
 type Set struct {
@@ -12,14 +15,15 @@ type Set struct {
 	// rerouting has the fields whose change makes the editor compute an arrow's path again: its links, and a shape's parent,
 	// rotation and anchors. A field is a key's suffix plus its quoted name, such as /block""rotateZ".
 	rerouting  map[string]bool
-	components map[string]*component // by how a key ends after its slash, such as `note"`
+	tied       map[[2]string][2]string // the other field of a tie; each is how its key ends, and its name
+	components map[string]*component   // by how a key ends after its slash, such as `note"`
 }
 
 // component is all that the rules say about the components of one name.
 type component struct {
 	Component
 	inSchema     bool              // otherwise Component is empty, and only another rule names it
-	documentOnly bool              // a tree, a role, a lock or a link names it, so it must not be presence
+	documentOnly bool              // a rule about entities names it, so it must not be presence
 	presenceOnly bool              // it has a field of [Config.Identity], so it must not be stored
 	fields       map[string]*field // by quoted name
 }
@@ -40,9 +44,11 @@ func New(c Config) *Rules {
 	s := &Set{Config: c, Ends: prepared(c.Follows), rerouting: map[string]bool{}, components: map[string]*component{}}
 	s.indexSchema()
 	s.Styles = c.styles()
+	s.indexAuthorsAndRoles()
 	s.prepare()
 	s.indexFields()
 	s.indexRerouting()
+	s.indexTies()
 	s.indexPlaces()
 	r := new(Rules)
 	r.set.Store(s)
@@ -65,6 +71,20 @@ func (s *Set) indexSchema() {
 	}
 }
 
+// indexAuthorsAndRoles gives the logged rules what the room needs to set the fields that name an author or a role.
+func (s *Set) indexAuthorsAndRoles() {
+	for i, f := range s.Authors {
+		if def, described := s.Schema[f.Component].Fields[f.Name]; described {
+			s.Authors[i].MaxLength = def.maxLen()
+		}
+	}
+	for _, c := range s.Identity {
+		if c.Claim == RoleClaim {
+			s.RoleFields = append(s.RoleFields, c.FieldRef)
+		}
+	}
+}
+
 // indexFields notes in each field which of the config's lists have it.
 func (s *Set) indexFields() {
 	for _, f := range s.HTML {
@@ -78,6 +98,28 @@ func (s *Set) indexFields() {
 	}
 	for _, f := range s.Manual {
 		s.ensureField(f).manual = true
+	}
+}
+
+// TiedTo returns the key and the name of the field that is tied to another; see [Config.Ties]. All are canonical JSON.
+func (s *Set) TiedTo(key, name string) (otherKey, otherName string, ok bool) {
+	slash := strings.IndexByte(key, '/')
+	if slash < 0 {
+		return "", "", false
+	}
+	other, ok := s.tied[[2]string{key[slash:], name}]
+	if !ok {
+		return "", "", false
+	}
+	return key[:slash] + other[0], other[1], true
+}
+
+func (s *Set) indexTies() {
+	s.tied = map[[2]string][2]string{}
+	namesOf := func(f Field) [2]string { return [2]string{suffixOf(f.Component), quoted(f.Name)} }
+	for _, tie := range s.Ties {
+		s.tied[namesOf(tie[0])] = namesOf(tie[1])
+		s.tied[namesOf(tie[1])] = namesOf(tie[0])
 	}
 }
 
@@ -100,6 +142,9 @@ func (s *Set) indexPlaces() {
 	}
 	for _, name := range s.namedComponents() {
 		s.ensureComponent(name).documentOnly = true
+	}
+	for _, f := range s.Authors {
+		s.ensureComponent(f.Component).documentOnly = true
 	}
 	for i := range s.Identity {
 		s.Identity[i].prepare()

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/text/usertext"
 	"github.com/weftsync/weft/internal/wire"
 )
 

@@ -27,10 +27,11 @@ const (
 	ByRole      = "role"
 	ByLock      = "lock"
 	Identity    = "identity"
+	ByAuthor    = "author"
 )
 
 // Names lists the rules.
-var Names = [...]string{Type, Length, Range, Enum, Version, Unknown, Place, HTML, URL, Cycle, MaxEntities, OldestBuild, ByRole, ByLock, Identity}
+var Names = [...]string{Type, Length, Range, Enum, Version, Unknown, Place, HTML, URL, Cycle, MaxEntities, OldestBuild, ByRole, ByLock, Identity, ByAuthor}
 
 // Violation is one place where a rule is broken. It never has the value.
 type Violation struct {

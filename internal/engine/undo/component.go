@@ -75,7 +75,7 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 			c.fields = map[string]*write{}
 			u.keep(c, mapBytes)
 		}
-		if t.after.IsPacked() { // the write would keep its whole page in memory
+		if t.after.IsPacked() { // the write would keep its whole slab in memory
 			field, w.value, w.version = strings.Clone(field), value.Of(strings.Clone(w.value.Raw())), value.Of(strings.Clone(version.Raw()))
 		}
 		u.keep(c, w.value.Len())

@@ -189,6 +189,21 @@ func (c *component) returnBefore(creation *write) (latest int64) {
 	return latest
 }
 
+// tiePin returns the timestamp up to which a tied field keeps its selected writes, and 0 for other fields. Neither field
+// of a tie goes back past a write that stays in the other.
+func (u *Planner) tiePin(c *component, field string) int64 {
+	if u.rules == nil {
+		return 0
+	}
+	key, name, isTied := u.rules.TiedTo(c.key, field)
+	other := u.components[key]
+	if !isTied || other == nil {
+		return 0
+	}
+	stays, _ := u.history(other, name).without(other.pin)
+	return stays.origin().first
+}
+
 // versionPin returns a higher pin if the revert would mix the values of two versions in a component, and 0 otherwise.
 func (u *Planner) versionPin(c *component) int64 {
 	version, _ := u.history(c, patch.VersionName).without(c.pin)

@@ -78,7 +78,7 @@ type result struct {
 
 func (u *Planner) resultOf(c *component, field string) result {
 	top := u.history(c, field)
-	rest, undone := top.without(max(c.pin, u.placePin(c, field)))
+	rest, undone := top.without(max(c.pin, u.placePin(c, field), u.tiePin(c, field)))
 	creation, deletion := c.existence.without(c.pin)
 	r := result{value: rest.value, origin: rest.origin(), latest: rest, undone: undone}
 	if creation.first > rest.first {

@@ -149,7 +149,7 @@ func keepReferences(d *document.Document, outcomes []outcome, removed map[string
 			dependents[target] = append(dependents[target], name)
 		}
 	}
-	for c := range d.Components().OnPagesAfter(float64(since)) {
+	for c := range d.Components().OnSlabsAfter(float64(since)) {
 		if c.IsLive() {
 			keepTargets(c, since)
 		}
@@ -199,7 +199,7 @@ func entitiesTouched(d *document.Document, plan wire.ComponentPatches, since int
 			adopted[patch.GroupOf(c.Key)] = true
 		}
 	}
-	for c := range d.Components().OnPagesAfter(float64(since)) {
+	for c := range d.Components().OnSlabsAfter(float64(since)) {
 		if d.WrittenAt(c, patch.ExistsTrue.Name) <= since {
 			continue
 		}

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 	"github.com/weftsync/weft/internal/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weftsync/weft/internal/jsonequal"
+	"github.com/weftsync/weft/internal/text/jsonvalue"
 )
 
 // Equal reports whether two values are exactly equal, however they are encoded.
@@ -16,7 +16,7 @@ func (v Value) Equal(other Value) bool {
 	if other.IsZero() || v.IsZero() {
 		return v.IsZero() == other.IsZero()
 	}
-	return v == other || jsonequal.Values(v.AppendJSON(nil), other.AppendJSON(nil))
+	return v == other || jsonvalue.Equal(v.AppendJSON(nil), other.AppendJSON(nil))
 }
 
 // Identical is a faster [Value.Equal] for values that were copied, and so are encoded alike if they are equal.

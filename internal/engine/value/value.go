@@ -17,7 +17,7 @@ import (
 	"iter"
 	"math"
 
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/memory/pieces"
 )
 
 // Value is a field's content: verbatim JSON, or a long list split into elements for future deltas.

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/weftsync/weft/internal/testutil/poll"
@@ -122,6 +123,39 @@ func testRoomMembers(x *fixture) {
 		whole, err := host.Export(x.ctx, x.room)
 		x.must(err)
 		x.same([]any{whole.Timestamp(), whole.Len(), whole.Bans()}, []any{want.Timestamp, 2, bans})
+	}
+}
+
+// RunIdle checks that a room is described as before once it is not open. rest takes the room out of the hosts' memory, or
+// out of Redis, and returns when that is done.
+func RunIdle(t *testing.T, hosts []room.Host, rest func(room string)) {
+	x := &fixture{T: t, ctx: t.Context(), hosts: hosts, app: new(App), room: "idle"}
+	_, s := x.connect("one", room.ReadWrite)
+	x.write(`[{"a":{"_exists":true,"text":"words"},"b":{"_exists":false}}]`)
+	want, err := x.host().Info(x.ctx, x.room)
+	x.must(err)
+	x.filled(want, "Owner")
+	s.Leave()
+	want.Sessions = 0
+	for _, host := range hosts {
+		rest(x.room)
+		list, _, err := host.List(x.ctx, room.ListOptions{Prefix: x.room})
+		x.must(err)
+		x.same(len(list), 1)
+		info, err := host.Info(x.ctx, x.room) // this may load the room
+		x.must(err)
+		for _, got := range append(list, info) {
+			x.same(got.LastChange != nil, true)
+			got.Owner, got.LastChange = want.Owner, want.LastChange // a data folder knows only when it has saved the room
+			x.same(got, want)
+		}
+	}
+}
+
+// Evicting returns what takes a manager's room out of memory, for [RunIdle].
+func Evicting(t *testing.T, m *room.Manager) func(id string) {
+	return func(id string) {
+		poll.Until(t, "the room to leave memory", func() bool { return m.CloseRoom(t.Context(), id) == nil && len(m.RoomIDs()) == 0 })
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/protocol"

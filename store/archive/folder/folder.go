@@ -17,15 +17,12 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/weftsync/weft/internal/osfile"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/store/archive"
 )
 
 // Backend is an [archive.Backend]. The tag of an object is the hash of its content.
 type Backend struct {
-	housed // lets Weft's own packages find the write-ahead log
-
 	dir         string
 	lastCleanup atomic.Int64 // when leftovers were last removed, in Unix seconds
 	cached      atomic.Pointer[listing]
@@ -38,7 +35,6 @@ func Open(dir string) (*Backend, error) {
 		return nil, err
 	}
 	b := &Backend{dir: dir}
-	b.housed = wal.NewHoused(b.walInfo)
 	if err := b.withRoot(context.Background(), func(*os.Root) error { return nil }); err != nil {
 		return nil, err
 	}

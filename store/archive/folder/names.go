@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weftsync/weft/internal/osfile"
+	"github.com/weftsync/weft/internal/storage/osfile"
 )
 
 // A file system keeps names in no order, so a page of keys needs all names in a folder. Those of one large top-level

@@ -4,7 +4,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/weftsync/weft/internal/osfile"
+	"github.com/weftsync/weft/internal/storage/osfile"
 )
 
 // An object's path is its key, unless the file system refuses so long a name. Each long name is then split into

@@ -3,12 +3,10 @@ package folder
 import (
 	"path/filepath"
 
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 )
 
-type housed = wal.Housed
-
-// walInfo gives package archive the subfolder for a single node's write-ahead log.
-func (b *Backend) walInfo(string) wal.StorageInfo {
-	return wal.StorageInfo{Segments: wal.NewFolder(filepath.Join(b.dir, wal.FolderName))}
+// LogSegments returns the place for a single node's write-ahead log. Only Weft's own packages can use it.
+func (b *Backend) LogSegments(string) wal.Segments {
+	return wal.NewFolder(filepath.Join(b.dir, wal.FolderName))
 }

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weftsync/weft/internal/osfile"
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/store/archive"
 )
 

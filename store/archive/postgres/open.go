@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -130,7 +129,6 @@ func newBackend(ctx context.Context, l Location) (*Backend, error) {
 	b := &Backend{settings: &map[string]string{}, logging: new(atomic.Bool), ordinary: flow.NewSemaphore(max(1, int(config.MaxConns)-1))}
 	b.login, b.place = useLogin(config), l.place
 	b.slots = flow.NewSemaphore(int(config.MaxConns))
-	b.housed = wal.NewHoused(b.walInfo)
 	for _, name := range []string{"search_path", "statement_timeout"} { // a pooler refuses these when a client connects
 		if value, ok := conn.RuntimeParams[name]; ok {
 			(*b.settings)[name] = value

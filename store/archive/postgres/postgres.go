@@ -19,8 +19,6 @@ import (
 
 // Backend is an [archive.Backend]. Each write draws a random tag, so that none recurs after a delete.
 type Backend struct {
-	housed // lets Weft's own packages find the write-ahead log
-
 	pool     *pgxpool.Pool
 	slots    *flow.Semaphore    // one for each connection that the pool may have; see [Backend.acquire]
 	settings *map[string]string // of the server, for each transaction; a pointer keeps Backend comparable

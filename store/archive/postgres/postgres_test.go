@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weftsync/weft/internal/shorttext"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/archivetest"
 )

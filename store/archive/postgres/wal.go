@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/internal/format"
 )
@@ -61,11 +61,9 @@ BEGIN
 END $$`
 )
 
-type housed = wal.Housed
-
-// walInfo gives package archive the table weft_wal. Writes succeed only while the lease record has the token.
-func (b *Backend) walInfo(token string) wal.StorageInfo {
-	return wal.StorageInfo{Segments: &logTable{backend: b, token: token, lock: flow.NewSemaphore(1)}}
+// LogSegments returns the place for a single node's write-ahead log. Only Weft's own packages can use it.
+func (b *Backend) LogSegments(token string) wal.Segments {
+	return &logTable{backend: b, token: token, lock: flow.NewSemaphore(1)}
 }
 
 // logTable implements [wal.Segments].

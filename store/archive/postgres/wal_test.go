@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
-	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -28,11 +28,11 @@ func TestLogTable(t *testing.T) {
 	must(t, err)
 	refused := func(advice string) {
 		t.Helper()
-		if err := wal.StorageInfoOf(limited).Segments.Prepare(ctx); !errors.Is(err, wal.ErrUnfit) || !strings.Contains(err.Error(), advice) {
+		if err := wal.SegmentsOf(limited, "").Prepare(ctx); !errors.Is(err, wal.ErrUnfit) || !strings.Contains(err.Error(), advice) {
 			t.Errorf("got %v, want %q", err, advice)
 		}
 	}
-	log := wal.StorageInfoWithToken(b, "first").Segments
+	log := wal.SegmentsOf(b, "first")
 	wantSegments := func(want ...string) {
 		t.Helper()
 		numbers, err := log.List(ctx)
@@ -75,7 +75,7 @@ func TestLogTable(t *testing.T) {
 	if err := log.Append(ctx, 4, 0, []byte("y")); !errors.Is(err, wal.ErrRestarted) || log.Append(ctx, 4, 0, []byte("y")) != nil {
 		t.Errorf("after a restart, got %v", err)
 	}
-	must(t, wal.Preflight(ctx, wal.StorageInfoOf(b).Segments, "id"))
+	must(t, wal.Preflight(ctx, wal.SegmentsOf(b, ""), "id"))
 	if _, err := wal.Read(ctx, log); !errors.Is(err, wal.ErrUnreadable) || !strings.Contains(err.Error(), "was rebuilt") {
 		t.Errorf("with a damaged page, got %v", err)
 	}
@@ -94,7 +94,7 @@ func TestLogTable(t *testing.T) {
 	go func() { late <- log.Append(ctx, 1, 1, []byte("late")) }()
 	poll.Until(t, "the commit to wait", func() bool { return queryValue(t, b, `SELECT count(*)::text FROM pg_locks WHERE NOT granted`) != "0" })
 	must(t, takeover.Commit(ctx))
-	for _, err := range []error{<-late, log.Replace(ctx, 1, nil), log.Replace(ctx, 1, []byte("e")), wal.StorageInfoOf(b).Segments.Replace(ctx, 1, nil)} {
+	for _, err := range []error{<-late, log.Replace(ctx, 1, nil), log.Replace(ctx, 1, []byte("e")), wal.SegmentsOf(b, "").Replace(ctx, 1, nil)} {
 		if !errors.Is(err, archive.ErrFenced) {
 			t.Errorf("got %v", err)
 		}
@@ -107,7 +107,7 @@ func TestLogTableDistinguishesRestartFromLoss(t *testing.T) {
 	b, err := try(t, Create, server.URL("postgres")+"&pool_max_conns=3")
 	must(t, err)
 	_, err = b.Put(ctx, "archive", []byte(`{"holder":{"token":"first"}}`), "")
-	log := wal.StorageInfoWithToken(b, "first").Segments
+	log := wal.SegmentsOf(b, "first")
 	must(t, errors.Join(err, log.Prepare(ctx), log.Replace(ctx, 0, []byte("open"))))
 	var segment int64
 	appends := func(want error) {

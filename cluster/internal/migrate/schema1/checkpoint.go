@@ -10,9 +10,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/roomkey"
 	"github.com/weftsync/weft/internal/engine"
 	enginedoc "github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 
@@ -47,7 +47,7 @@ const (
 )
 
 // Load reads a room's checkpoint, or returns nil if there is none. Before it reads a large
-// document, page by page, it calls large, which may block or be nil.
+// document, slab by slab, it calls large, which may block or be nil.
 //
 // The error is [ErrLater], [ErrReplaced], a failure of Redis, or wraps [room.ErrBadSnapshot] and says what is
 // unreadable.
@@ -69,7 +69,7 @@ func (r Reader) load(ctx context.Context, partition int, id string, large func()
 	if err != nil {
 		return nil, err
 	}
-	meta, sessions, pages := hashAt(reply, 0), hashAt(reply, 1), hashAt(reply, 2)
+	meta, sessions, slabs := hashAt(reply, 0), hashAt(reply, 1), hashAt(reply, 2)
 	timestamp, errTimestamp := strconv.ParseUint(meta["timestamp"], 10, timestampBits)
 	count, errCount := strconv.ParseUint(meta["pages"], 10, 31)
 	switch {
@@ -80,19 +80,19 @@ func (r Reader) load(ctx context.Context, partition int, id string, large func()
 	case meta["format"] != "1":
 		return nil, damaged("its format is not 1")
 	case errTimestamp != nil || errCount != nil:
-		return nil, damaged("its timestamp or number of pages is not a whole number")
+		return nil, damaged("its timestamp or number of slabs is not a whole number")
 	}
 	c := &Checkpoint{ID: meta["id"], Applied: meta["applied"]}
 	if err := c.readSessions(meta["order"], sessions); err != nil {
 		return nil, err
 	}
-	if count > 0 && len(pages) == 0 && large != nil {
+	if count > 0 && len(slabs) == 0 && large != nil {
 		large()
 	}
-	var parser enginedoc.PageParser
+	var parser enginedoc.SlabParser
 	for n := range int(count) {
 		field := fmt.Sprintf("%d@%s", n, meta["p"+strconv.Itoa(n)])
-		text, have := pages[field]
+		text, have := slabs[field]
 		if !have {
 			text, err = r.Client.HGet(ctx, keys[2], field).Result()
 		}
@@ -103,15 +103,15 @@ func (r Reader) load(ctx context.Context, partition int, id string, large func()
 			return nil, err
 		}
 		if err := parser.Parse([]byte(text)); err != nil {
-			return nil, fmt.Errorf("page %d: %w", n, err)
+			return nil, fmt.Errorf("slab %d: %w", n, err)
 		}
 	}
 	c.Snapshot, _ = parser.Snapshot(int64(timestamp))
 	return c, nil
 }
 
-// missing explains why a page is not there. A save removes the pages that it replaces.
-func (r Reader) missing(ctx context.Context, key, id string, page int) error {
+// missing explains why a slab is not there. A save removes the slabs that it replaces.
+func (r Reader) missing(ctx context.Context, key, id string, slab int) error {
 	now, err := r.Client.HGet(ctx, key, "id").Result()
 	switch {
 	case err != nil && !errors.Is(err, redis.Nil):
@@ -119,7 +119,7 @@ func (r Reader) missing(ctx context.Context, key, id string, page int) error {
 	case now != id:
 		return ErrReplaced
 	}
-	return damaged("page %d is missing", page)
+	return damaged("slab %d is missing", slab)
 }
 
 // hashAt returns the hash whose fields and values are the reply's element n.

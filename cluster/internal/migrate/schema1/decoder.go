@@ -1,7 +1,7 @@
 package schema1
 
 import (
-	"github.com/weftsync/weft/internal/varint"
+	"github.com/weftsync/weft/internal/wire/varint"
 	"github.com/weftsync/weft/room"
 )
 

@@ -10,8 +10,8 @@
 //	{p7}:tries     hash    <id>/<index> → how often that item of the log broke the engine
 //	{p7}:live      set     the rooms whose checkpoints have sessions
 //	{p7}:r:<room>  hash    the checkpoint: format (1), id, applied (a log id), timestamp, order (of
-//	                       the sessions), pages (their number), p0, p1, … (their versions)
-//	{p7}:d:<room>  hash    <page>@<version> → {"state":{…},"timestamps":{…}} for up to 256 keys
+//	                       the sessions), slabs (their number), p0, p1, … (their versions)
+//	{p7}:d:<room>  hash    <slab>@<version> → {"state":{…},"timestamps":{…}} for up to 256 keys
 //	{p7}:s:<room>  hash    the sessions, by id
 //
 // Besides, cfg is a hash with the field schema, and n:{<node>}:lease is a string that counts a

@@ -130,8 +130,8 @@ func (d *document) patch(c *component, p *wire.ComponentPatch, timestamp int64) 
 
 func documentOf(s *room.Snapshot) *document {
 	d := &document{}
-	for _, page := range s.Pages(-1) {
-		for part, object := range members(page.AppendJSON(nil)) {
+	for _, slab := range s.Slabs(-1) {
+		for part, object := range members(slab.AppendJSON(nil)) {
 			switch string(part) {
 			case `"state"`:
 				d.readState(object)
@@ -188,8 +188,8 @@ func parts(text []byte) (all [][]byte) {
 
 // snapshot converts the document, one component at a time.
 func (d *document) snapshot(timestamp int64) (*room.Snapshot, error) {
-	var parser enginedoc.PageParser
-	var page []byte
+	var parser enginedoc.SlabParser
+	var slab []byte
 	for _, key := range d.components.keys {
 		var state, timestamps []byte
 		c := d.components.values[key]
@@ -202,12 +202,12 @@ func (d *document) snapshot(timestamp int64) (*room.Snapshot, error) {
 				timestamps = strconv.AppendInt(appendName(timestamps, name), f.timestamp, 10)
 			}
 		}
-		page = append(page[:0], `{"state":{`...)
+		slab = append(slab[:0], `{"state":{`...)
 		if c.live || state != nil {
-			page = append(append(append(page, key+":{"...), state...), '}')
+			slab = append(append(append(slab, key+":{"...), state...), '}')
 		}
-		page = append(append(append(page, `},"timestamps":{`+key+":{"...), timestamps...), "}}}"...)
-		if err := parser.Parse(page); err != nil {
+		slab = append(append(append(slab, `},"timestamps":{`+key+":{"...), timestamps...), "}}}"...)
+		if err := parser.Parse(slab); err != nil {
 			return nil, err
 		}
 	}

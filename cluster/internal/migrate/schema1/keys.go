@@ -8,7 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/internal/roomkey"
+	"github.com/weftsync/weft/cluster/internal/roomkey"
 )
 
 // Reader reads the keys under one prefix. It is safe for concurrent use.

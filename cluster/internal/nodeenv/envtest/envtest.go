@@ -16,8 +16,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/overload"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 // Offline returns an Env with no reachable Redis and no lease. It ends with the test or when cancel
@@ -29,8 +28,8 @@ func Offline(t *testing.T) (l *nodeenv.Env, cancel context.CancelFunc) {
 	}, DialerRetries: 1, MaxRetries: -1})
 	t.Cleanup(func() { _ = client.Close() })
 	l = &nodeenv.Env{
-		CPU: flow.NewCPU(flow.HalfOfProcessors()), Load: new(overload.Gauge),
-		ID: "test.1", Start: time.Now(), Log: slog.New(slog.DiscardHandler), Keys: schema.Keys{Prefix: "weft:"},
+		Env: driver.NewEnv("test", nil),
+		ID:  "test.1", Start: time.Now(), Log: slog.New(slog.DiscardHandler), Keys: schema.Keys{Prefix: "weft:"},
 		Clients: redisx.Clients{Appending: client, Emitting: client, Storing: client, Reading: client, Control: client},
 		Ended:   make(chan error, 1),
 	}

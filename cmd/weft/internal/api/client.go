@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 // Client talks to one node, which answers for all rooms in its cluster.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 )
 
 // RoomsWithFiles lists the rooms that have files, and whose ids begin with prefix.

@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // Config describes what to check.

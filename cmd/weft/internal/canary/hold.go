@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // ErrIdleClosed is wrapped by the error [HoldIdle] returns when the socket was closed for being idle.

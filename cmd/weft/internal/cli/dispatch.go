@@ -11,8 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/internal/near"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 // tree is the commands as cobra knows them. Cobra finds the command and completes command lines. It
@@ -128,5 +127,5 @@ func (t *tree) unknown(n *cobra.Command, word string) error {
 	if called == "mcp" || called == "schema" {
 		return settings.UsageError("%[1]q needs Node, so it is a command of the npm package: run npx @weftsync/weft %[1]s in a folder where that is installed", called)
 	}
-	return settings.UsageError("there is no command %q%s: see weft --help", called, near.Suggest("", called, names))
+	return settings.UsageError("there is no command %q%s: see weft --help", called, shorttext.Suggest("", called, names))
 }

@@ -15,10 +15,10 @@ import (
 
 	"github.com/weftsync/weft/authz/jwtauth"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/redistest"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // The secrets that sign tokens and webhooks in tests.

@@ -15,9 +15,9 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/internal/roomprefix"
-	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
+	"github.com/weftsync/weft/internal/text/naming"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/location"
 )
@@ -49,7 +49,7 @@ func openArchive(ctx context.Context, url string) (a *archive.Archive, close fun
 
 // warnOfMissingWAL warns if the archive's node has a write-ahead log that this command cannot find.
 func warnOfMissingWAL(ctx context.Context, a *archive.Archive, to io.Writer) {
-	home := wal.StorageInfoOf(a)
+	home := a.Traits().Log()
 	advice := "run this command where the node runs, or stop the node cleanly first"
 	if home.Place == wal.InStorage {
 		advice = "put the log back, or start a node to go on without it"
@@ -156,7 +156,7 @@ func (p program) archiveCopy() cli.Command {
 		warnOfMissingWAL(ctx, a, p.Stderr)
 		w := p.newWalk("copied")
 		err = a.CopyWith(ctx, c, o, w.each)
-		if errors.Is(err, roomprefix.ErrOpenEnded) {
+		if errors.Is(err, naming.ErrOpenEnded) {
 			return checkCustomer(o.Prefix)
 		}
 		if err = w.end(err); err == nil && w.last.Rooms+w.last.Objects == 0 {

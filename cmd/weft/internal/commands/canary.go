@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/canary"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 func (p program) canary() cli.Command {

@@ -15,8 +15,8 @@ import (
 	"github.com/weftsync/weft/authz/jwtauth"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/internal/rolename"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/naming"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 func (p program) token() cli.Command {
@@ -68,7 +68,7 @@ func (p program) token() cli.Command {
 
 // roleSetting returns the flag for the role in the tokens that a command signs.
 func roleSetting(role *string, usage string) *settings.Setting {
-	parse := func(name string) (string, error) { return name, rolename.Check(name) }
+	parse := func(name string) (string, error) { return name, naming.CheckRole(name) }
 	return &settings.Setting{Name: "role", FlagOnly: true, Kind: settings.Parsed(role, "NAME", parse), Usage: usage}
 }
 

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -217,7 +219,9 @@ func TestDoctorPassesWhereAppendOnlyCannotBeSet(t *testing.T) {
 	t.Parallel()
 	url := clitest.StartRedis(t, "--appendonly", "no", "--rename-command", "config", "")
 	code, out, _ := weft.Run(t, map[string]string{"WEFT_REDIS_URL": url}, "doctor")
-	if code != 0 || !strings.Contains(out, "turn on persistence or a replica") {
+	objections := regexp.MustCompile(`(?m)^(?:warning|error) +(\w+ \w*)`).FindAllStringSubmatch(out, -1)
+	onlyTimes := !slices.ContainsFunc(objections, func(line []string) bool { return line[1] != "redis latency" }) // a busy machine is slow
+	if !onlyTimes || (code == 0) != (len(objections) == 0) || !strings.Contains(out, "turn on persistence or a replica") {
 		t.Errorf("status %d:\n%s", code, out)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/rollback"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 )
 
 func TestDoctorReadsTheArchive(t *testing.T) {
@@ -42,7 +42,7 @@ func TestDoctorReportsAnArchiveRollbackForADay(t *testing.T) {
 		return map[string]string{"/v1/nodes": `{"items":[{"state":"active"}]}`, "/v1/archive": `{"wentBack":"` + found.Format(time.RFC3339) + `"}`}
 	}
 	found := time.Now().Add(-23 * time.Hour)
-	for _, answers := range []map[string]string{api(found), {"/readyz": "ok\narchive: " + rollback.Warning(found)}} {
+	for _, answers := range []map[string]string{api(found), {"/readyz": "ok\narchive: " + writebehind.RollbackWarning(found)}} {
 		out := doctorOf(t, answers)
 		contains(t, out, "WARNING archive: went back in time (found at "+found.UTC().Format(time.RFC3339))
 		contains(t, out, "repeat the erasures")

@@ -9,7 +9,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 func TestDoctorNamesWhyPagesAreRefused(t *testing.T) {

@@ -19,9 +19,9 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/storage/filestore"
+	"github.com/weftsync/weft/internal/text/shorttext"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/store"
 )
 
@@ -213,7 +213,7 @@ func restoreFiles(ctx context.Context, path string, to transfer.Rooms, id string
 	}
 	defer document.Close() //nolint:errcheck // it was only read
 	exported := document.Rooms()[0]
-	if has, err := filestore.Of(document).Has(ctx, exported); !has {
+	if has, err := document.Traits().Files.Has(ctx, exported); !has {
 		return err
 	}
 	if _, err := transfer.CopyFiles(ctx, transfer.FromFile(document).Files, exported, transfer.FilesAt(to), id, transfer.ImportOptions{}); err != nil {

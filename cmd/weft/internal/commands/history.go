@@ -15,9 +15,9 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/near"
-	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/text/shorttext"
+	"github.com/weftsync/weft/internal/text/usertext"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 func (p program) history() cli.Command {
@@ -159,9 +159,13 @@ func (p program) versions() cli.Command {
 		return p.requestHistory(ctx, &r, get(path), &list, func() error {
 			var rows [][]cell
 			for _, v := range list.Versions {
-				rows = append(rows, []cell{{text: v.ID}, {text: printable(v.Name)}, timestamp(v.Timestamp), {text: shownTime(v.Time)}})
+				saved := "-"
+				if !v.SavedAt.IsZero() {
+					saved = shownTime(v.SavedAt)
+				}
+				rows = append(rows, []cell{{text: v.ID}, {text: printable(v.Name)}, timestamp(v.Timestamp), {text: shownTime(v.Time)}, {text: saved}})
 			}
-			return p.style(p.Stdout).table(p.Stdout, []string{"ID", "NAME", "TIMESTAMP", "CHANGED"}, rows)
+			return p.style(p.Stdout).table(p.Stdout, []string{"ID", "NAME", "TIMESTAMP", "CHANGED", "SAVED"}, rows)
 		})
 	})
 }
@@ -171,7 +175,7 @@ func versionID(ctx context.Context, r *remote, path, idOrName string) (string, e
 	var list apiv1.Versions
 	_, _ = r.History(ctx, get(path), &list) // a key that may not read can still delete by id
 	var ids []string
-	search := near.Search{Typed: idOrName}
+	search := shorttext.Search{Typed: idOrName}
 	for _, v := range list.Versions {
 		if search.See(v.Name); v.ID == idOrName {
 			return v.ID, nil

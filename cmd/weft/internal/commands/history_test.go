@@ -16,8 +16,8 @@ import (
 
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
-	"github.com/weftsync/weft/internal/apiv1"
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/apiv1"
+	"github.com/weftsync/weft/internal/wire/canvas"
 	"github.com/weftsync/weft/room/roomhttp"
 )
 
@@ -97,7 +97,7 @@ func TestHistoryCommands(t *testing.T) {
 	}
 	v := list.Versions[0]
 	contains(t, saved, v.ID)
-	contains(t, asks(t, url, 0, "versions", "r"), v.ID, `"Größe \x1b[31m"`)
+	contains(t, asks(t, url, 0, "versions", "r"), v.ID, `"Größe \x1b[31m"`, "SAVED", v.SavedAt.Local().Format("15:04:05.000"))
 	for _, from := range [][]string{{"--at", fmt.Sprint(v.Timestamp)}, {"--version", v.ID, "--archive-url", location}} {
 		dir := t.TempDir()
 		asks(t, url, 0, append([]string{"export", "r", "--dir", dir}, from...)...)

@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/internal/roomfile"
-	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/internal/usertext"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/wal"
+	"github.com/weftsync/weft/internal/text/shorttext"
+	"github.com/weftsync/weft/internal/text/usertext"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
 )
@@ -74,7 +74,7 @@ func readRoomFile(name string) (*room.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := roomfile.Parse(text)
+	s, err := storage.ParseRoomFile(text)
 	if err != nil {
 		return nil, notADocument(name, err)
 	}

@@ -15,7 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/testutil/hosttest"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/roomhttp"
 	"github.com/weftsync/weft/room/rulesfile"
@@ -23,7 +24,7 @@ import (
 
 // smallNode serves the API with so little memory that one request may have 4 MiB. rules may be nil.
 func smallNode(t *testing.T, rules *room.Rules) (url string) {
-	_, url = serveRoomsWith(t, room.Config{Rules: rules}, func(c *roomhttp.Config) { c.Budget = budget.New(16 << 20) })
+	_, url = serveRoomsWith(t, room.Config{Rules: rules}, func(c *roomhttp.Config) { c.Host = hosttest.WithBudget(c.Host, budget.New(16<<20)) })
 	return url
 }
 

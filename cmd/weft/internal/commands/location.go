@@ -19,13 +19,14 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
-	"github.com/weftsync/weft/internal/apiv1"
 	"github.com/weftsync/weft/internal/assembly"
 	"github.com/weftsync/weft/internal/assembly/revoke"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/rules"
-	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
+	"github.com/weftsync/weft/internal/text/shorttext"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
@@ -229,14 +230,14 @@ func (p *place) sourceAt(ctx context.Context, e pastState, out io.Writer) (from 
 		return from, nil, err
 	}
 	warnOfMissingWAL(ctx, a, out)
-	tails, err := wal.Read(ctx, wal.StorageInfoOf(a).Last(ctx))
+	tails, err := wal.Read(ctx, a.Traits().Log().Last(ctx))
 	if err != nil {
 		closeArchive()
 		return from, nil, err
 	}
 	from.Files = transfer.FromArchive(a).Files
 	from.Exporter = exportFunc(func(ctx context.Context, id string) (*room.Snapshot, error) {
-		previewed, err := wal.StorageInfoOf(a).Preview(ctx, tails, id)
+		previewed, err := a.Traits().Log().Preview(ctx, tails, id)
 		view, _ := previewed.(*archive.Archive)
 		if errors.Is(err, room.ErrBadSnapshot) { // an earlier moment may still be intact
 			view = a
@@ -307,7 +308,7 @@ func inspectFolder(dir string, ruleSet *room.Rules) (to transfer.Destination, cl
 		config.Storage, closeFolder = readOnly{folder.LoadStored}, folder.Close
 		to.Revocations = transfer.FromFolder(folder).Revocations
 	}
-	rooms := room.NewManager(config)
+	rooms := room.NewManager(withoutMemoryLimit(config))
 	to.Rooms = rooms
 	return to, func() error {
 		return errors.Join(rooms.CloseAll(context.Background(), protocol.CloseNormal), closeFolder())
@@ -363,7 +364,7 @@ func (p *place) withArchive(ctx context.Context, dryRun bool, stderr io.Writer) 
 		p.cluster.Storage = a
 		to, closeRooms, err = p.joinAlone(ctx, stderr)
 	case dryRun:
-		rooms := room.NewManager(room.Config{Storage: readOnly{loadFrom(transfer.FromArchive(a))}, IdleTimeout: evictAfter, Limits: unlimited(), Rules: p.rules})
+		rooms := room.NewManager(withoutMemoryLimit(room.Config{Storage: readOnly{loadFrom(transfer.FromArchive(a))}, IdleTimeout: evictAfter, Limits: unlimited(), Rules: p.rules}))
 		to = transfer.Destination{Rooms: rooms, Revocations: transfer.FromArchive(a).Revocations}
 		closeRooms = func() error { return rooms.CloseAll(context.Background(), protocol.CloseNormal) }
 	default:
@@ -440,7 +441,7 @@ func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (to transfer.De
 	c.RedisVolatile = true // only a node refuses a Redis for that
 	c.Redis, c.NodeName, c.GossipListen, c.PeerListen = p.redis, commandNode, "127.0.0.1:0", "127.0.0.1:0"
 	c.Limits, c.RoomIdleTimeout, c.Rules = unlimited(), evictAfter, p.rules
-	node, err := cluster.Join(starting, c)
+	node, err := cluster.Join(starting, driver.Within(driver.NewEnv(commandNode, nil), c))
 	if err != nil {
 		return to, nil, err
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
 	"github.com/weftsync/weft/internal/assembly/revoke"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -16,7 +18,7 @@ import (
 // exclusiveStorage is a single node's storage, opened exclusively by a command.
 type exclusiveStorage interface {
 	room.Storage
-	revoke.Memos
+	storage.Memos
 	NotAllSaved()
 }
 
@@ -25,7 +27,7 @@ func openManager(ctx context.Context, s exclusiveStorage, closeStorage func(cont
 	var level slog.LevelVar
 	level.Set(slog.LevelWarn)
 	log := slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: &level}))
-	rooms := room.NewManager(room.Config{Storage: s, IdleTimeout: evictAfter, Limits: unlimited(), Rules: ruleSet, Logger: log})
+	rooms := room.NewManager(withoutMemoryLimit(room.Config{Storage: s, IdleTimeout: evictAfter, Limits: unlimited(), Rules: ruleSet, Logger: log}))
 	if err := rooms.OpenWAL(ctx); err != nil {
 		fmt.Fprintln(stderr, "weft:", err)
 	}
@@ -50,4 +52,9 @@ func loadFrom(from transfer.Source) func(context.Context, string) (*room.Snapsho
 		}
 		return s, err
 	}
+}
+
+// withoutMemoryLimit lets a command open every stored room, since nobody would ask again after a refusal.
+func withoutMemoryLimit(c room.Config) room.Config {
+	return driver.Within(driver.NewEnv(commandNode, nil), c)
 }

@@ -14,8 +14,7 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/internal/near"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/room"
 )
 
@@ -128,7 +127,7 @@ func absenceNote(ctx context.Context, r *remote, id, subject string) string {
 	if err != nil || slices.Contains(present, printable(subject)) {
 		return ""
 	}
-	return "; no session has that subject now" + near.Suggest("", subject, present)
+	return "; no session has that subject now" + shorttext.Suggest("", subject, present)
 }
 
 // moderatedSubject is a subject as the API returns it.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weftsync/weft/authz/jwtauth"
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 	"github.com/weftsync/weft/room"
 )
 

@@ -14,7 +14,7 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/trace"
+	"github.com/weftsync/weft/internal/observe/trace"
 )
 
 func (p program) nodes() cli.Command {

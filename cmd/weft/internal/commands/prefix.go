@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/internal/roomprefix"
+	"github.com/weftsync/weft/internal/text/naming"
 )
 
 // prefixFlag selects rooms by the beginning of their ids, such as those of one customer.
@@ -26,7 +26,7 @@ func checkPrefix(prefix *settings.Setting, named []string) error {
 
 // checkCustomer refuses a prefix that could also take another customer's rooms.
 func checkCustomer(prefix string) error {
-	if err := roomprefix.Check(prefix); err != nil {
+	if err := naming.CheckPrefix(prefix); err != nil {
 		return settings.Invalid("prefix", "%w", err)
 	}
 	return nil

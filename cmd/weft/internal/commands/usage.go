@@ -6,7 +6,7 @@ import (
 
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/internal/apiv1"
+	"github.com/weftsync/weft/internal/wire/apiv1"
 )
 
 func (p program) usage() cli.Command {

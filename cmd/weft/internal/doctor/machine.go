@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/weftsync/weft/internal/rollback"
+	"github.com/weftsync/weft/internal/storage/writebehind"
 )
 
 const (
@@ -59,7 +59,7 @@ func (c Config) server(ctx context.Context) (all []Finding) {
 			level = Error
 		}
 		f := findingFrom("server", level, "", note)
-		if text, ok := strings.CutPrefix(note, ArchiveNote); ok && strings.HasPrefix(text, rollback.Heading) {
+		if text, ok := strings.CutPrefix(note, ArchiveNote); ok && strings.HasPrefix(text, writebehind.RollbackHeading) {
 			f = findingFrom("archive", level, "", text)
 		} else if ok {
 			f = Finding{Check: "archiving", Level: level, Text: text, Todo: "keep the nodes running until the archive has caught up"}

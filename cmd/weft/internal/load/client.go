@@ -13,8 +13,8 @@ import (
 
 	"github.com/gobwas/ws"
 
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // client is one connection.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // refuseOnce returns the config for a run against a server that refuses each client's first attempt.

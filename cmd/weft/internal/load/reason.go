@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"syscall"
 
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // reason maps a network error to a short text that contains no token.

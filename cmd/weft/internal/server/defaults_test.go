@@ -17,7 +17,7 @@ func TestOpenHasTheSameDefaults(t *testing.T) {
 		Cluster.Limits Cluster.NoticeInterval Cluster.MaxSessionBytes Cluster.MaxBufferBytes Cluster.MaxLogBytes Cluster.MaxOutBytes
 		Sockets.MaxMessageBytes Sockets.MaxQueueBytes Sockets.MaxConnections Sockets.GatherDelay Sockets.PingInterval Sockets.PongTimeout
 		Sockets.WriteTimeout Sockets.TokenGrace`)
-	chosenByOpen := strings.Fields("Rooms.WAL Cluster.NodeName Cluster.PeerListen Files Logger Metrics Spelling")
+	chosenByOpen := strings.Fields("Rooms.WAL Cluster.NodeName Cluster.PeerListen Files Logger Metrics Env Storage")
 	var compare func(name string, binary, open reflect.Value)
 	compare = func(name string, binary, open reflect.Value) {
 		switch {

@@ -11,8 +11,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/weftsync/weft/authz"
-	"github.com/weftsync/weft/internal/sameorigin"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/shorttext"
+	"github.com/weftsync/weft/internal/transport/web"
 	"github.com/weftsync/weft/room"
 )
 
@@ -47,7 +47,7 @@ func (s *server) isDevOrigin(r *http.Request) bool {
 	if isLocalHost(origin.Hostname()) {
 		return true
 	}
-	if !sameorigin.Is(r) {
+	if !web.IsSameOrigin(r) {
 		return false
 	}
 	// A site can point its own name at loopback (DNS rebinding), but only for plain HTTP. A tunnel's name has HTTPS.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 func TestDevAdmitsOnlyLocalPages(t *testing.T) {

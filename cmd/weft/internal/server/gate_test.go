@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/internal/budget"
+	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/testutil/poll"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 func TestExceededLimitsAreCountedByLabel(t *testing.T) {

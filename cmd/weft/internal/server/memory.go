@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/assembly"
-	"github.com/weftsync/weft/internal/budget"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 const (
@@ -27,10 +27,10 @@ type memory struct {
 	set          int64 // the limit last set
 }
 
-// newMemory uses the configured limit, which may be 0; see [assembly.MemoryLimit].
+// newMemory uses the configured limit, which may be 0; see [budget.ProcessLimit].
 func newMemory(set int, log *slog.Logger) *memory {
 	m := &memory{log: log, managesLimit: set != 0 || debug.SetMemoryLimit(-1) == math.MaxInt64} // -1 only reads the limit
-	m.Budget = budget.New(assembly.MemoryLimit(int64(set)))
+	m.Budget = budget.New(budget.ProcessLimit(int64(set)))
 	m.reserveForKernel(0)
 	return m
 }
@@ -79,7 +79,7 @@ func (m *memory) start(sockets func() int) (stop func()) {
 func (m *memory) report(sockets int) {
 	const mib = 1 << 20
 	args := []any{"limit_mib", m.Limit() / mib, "live_mib", m.Live() / mib}
-	for what := range budget.Kinds {
+	for what := range budget.Reported {
 		args = append(args, what.String()+"_mib", m.Used(what)/mib)
 	}
 	m.log.Info("memory in use", append(args, "sockets", sockets)...)

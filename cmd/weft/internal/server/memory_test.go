@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/assembly"
+	"github.com/weftsync/weft/internal/memory/budget"
 )
 
 // inheritLimit has the effect of GOMEMLIMIT until the test ends.
@@ -26,7 +26,7 @@ func TestMemoryLimitPrecedence(t *testing.T) {
 		flag            int
 		inherited, want int64
 	}{
-		{"three quarters by default", 0, unset, assembly.MachineMemory() / 4 * 3},
+		{"three quarters by default", 0, unset, budget.MachineMemory() / 4 * 3},
 		{"GOMEMLIMIT", 0, 3 << 30, 3 << 30},
 		{"flag", 1 << 30, unset, 1 << 30},
 		{"flag over GOMEMLIMIT", 1 << 30, 3 << 30, 1 << 30},

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
+	"github.com/weftsync/weft/internal/testutil/lists"
 )
 
 // series are the series of /metrics, without their values.
@@ -43,8 +44,8 @@ func checkMetrics(t *testing.T, s *clitest.Server) (names []string) {
 		drawTogether(t, s, fmt.Sprint("another", n))
 	}
 	ofRedis := func(name string) bool { return strings.HasPrefix(name, "weft_redis_command") } // created on first use
-	if before, after := slices.DeleteFunc(slices.Clone(names), ofRedis), slices.DeleteFunc(series(t, s), ofRedis); !slices.Equal(before, after) {
-		t.Errorf("clients changed the set of series:\n%q\nwas\n%q", after, before)
+	if difference := lists.Difference(slices.DeleteFunc(series(t, s), ofRedis), slices.DeleteFunc(slices.Clone(names), ofRedis)); difference != "" {
+		t.Errorf("clients changed the set of series:%s", difference)
 	}
 	_, page, _ := clitest.Get(t, s.Admin, "/metrics")
 	problems, err := promlint.New(strings.NewReader(page)).Lint()

@@ -12,9 +12,11 @@ import (
 	"github.com/weftsync/weft/cluster"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/internal/assembly"
-	"github.com/weftsync/weft/internal/budget"
-	"github.com/weftsync/weft/internal/setting"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/memory/budget"
+	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/text/setting"
+	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/room/files"
 	"github.com/weftsync/weft/room/webhook"
 	"github.com/weftsync/weft/store"
@@ -26,11 +28,12 @@ func (s *server) nodeConfig(memory *budget.Budget) assembly.Config {
 	c := assembly.Config{
 		Rooms: o.Rooms, Cluster: o.Cluster, Sockets: o.Sockets, DataDir: o.DataDir,
 		StartTimeout: o.StartTimeout, DrainTimeout: o.DrainTimeout, ShutdownTimeout: o.ShutdownTimeout,
-		Budget: memory, Logger: s.log, Metrics: s.metrics, Version: s.build.Version, Commit: s.build.Commit,
-		Spelling: setting.Spelling{
-			Terms:   map[setting.Term]string{setting.StartTimeoutExceeded: fmt.Sprintf("start-timeout of %s exceeded", shorttext.Duration(o.StartTimeout))},
-			Invalid: s.settingError,
-		},
+		Storage: storage.Describe(nil), Logger: s.log, Metrics: s.metrics, Version: s.build.Version, Commit: s.build.Commit,
+	}
+	c.Env = driver.NewEnv(c.Name(), memory)
+	c.Env.Spelling = setting.Spelling{
+		Terms:   map[setting.Term]string{setting.StartTimeoutExceeded: fmt.Sprintf("start-timeout of %s exceeded", shorttext.Duration(o.StartTimeout))},
+		Invalid: s.settingError,
 	}
 	if o.Dev {
 		c.Sockets.CheckOrigin = s.isDevOrigin
@@ -42,7 +45,7 @@ func (s *server) nodeConfig(memory *budget.Budget) assembly.Config {
 		c.LeftBehind = s.leftBehind()
 	}
 	if o.Store == settings.StoreMemory && !o.Shared() {
-		c.Storage, c.DataDir = new(store.Memory), ""
+		c.Storage, c.DataDir = storage.Describe(new(store.Memory)), ""
 	}
 	if f := o.Files; f.On {
 		c.Files = &files.Config{

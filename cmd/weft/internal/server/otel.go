@@ -25,15 +25,15 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"golang.org/x/time/rate"
 
-	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/internal/span"
+	edits "github.com/weftsync/weft/internal/observe/trace"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 // telemetry exports edit spans and all of /metrics to OpenTelemetry. The destination and volume
 // come from OpenTelemetry's environment variables, most of which its library reads itself. Nothing
 // blocks on the collector; data that does not fit is dropped.
 type telemetry struct {
-	spans     span.Recorder // nil if tracing is off
+	spans     edits.Recorder // nil if tracing is off
 	shutdowns []func(context.Context) error
 	log       *slog.Logger
 }
@@ -150,13 +150,13 @@ type tracer struct{ to trace.Tracer }
 
 // Record samples the trace as a whole by starting its root span, which is exported only if s is the
 // root. Nodes with the same settings therefore pick the same traces.
-func (t tracer) Record(s span.Span) {
+func (t tracer) Record(s edits.Span) {
 	began := trace.WithTimestamp(s.Began)
-	ctx, one := t.to.Start(context.WithValue(context.Background(), spanIDs{}, s.Trace), string(span.Edit), began, trace.WithSpanKind(trace.SpanKindServer))
+	ctx, one := t.to.Start(context.WithValue(context.Background(), spanIDs{}, s.Trace), string(edits.Edit), began, trace.WithSpanKind(trace.SpanKindServer))
 	if !one.IsRecording() {
 		return
 	}
-	if s.Name != span.Edit {
+	if s.Name != edits.Edit {
 		_, one = t.to.Start(ctx, string(s.Name), began)
 	}
 	one.SetAttributes(attribute.String("room", shorttext.Truncate(s.Room, maxLogged)), attribute.String("session", s.Session))
@@ -168,7 +168,7 @@ func (t tracer) Record(s span.Span) {
 type spanIDs struct{}
 
 func (spanIDs) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
-	id, _ := ctx.Value(spanIDs{}).(span.Trace)
+	id, _ := ctx.Value(spanIDs{}).(edits.ID)
 	return trace.TraceID(id), trace.SpanID(id[8:])
 }
 

@@ -13,7 +13,7 @@ import (
 func (s *server) playground(host room.Host) (http.Handler, error) {
 	o := s.settings
 	reads, err := roomhttp.New(roomhttp.Config{
-		Host: host, Access: replayer{hostsOf(o.Listen, o.AdminHosts)}, Limits: o.Rooms.Limits, Budget: s.node.Rooms.Budget, Logger: s.log,
+		Host: host, Access: replayer{hostsOf(o.Listen, o.AdminHosts)}, Limits: o.Rooms.Limits, Logger: s.log,
 	})
 	if err != nil {
 		return nil, err

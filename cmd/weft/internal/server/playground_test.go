@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 func TestPlaygroundOnlyReadsHistory(t *testing.T) {

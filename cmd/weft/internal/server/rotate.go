@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/internal/assembly"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 // reloadInterval is how often files are polled. Their content is compared, because Kubernetes

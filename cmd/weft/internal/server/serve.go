@@ -29,6 +29,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/internal/assembly"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room"
 )
 
@@ -102,12 +103,12 @@ func (s *server) serve(ctx context.Context, dropped func() int64) error {
 	s.node = node
 	telemetry := startTelemetry(ctx, node.Name(), s.build.Version, metrics, log)
 	defer telemetry.end()
-	node.Rooms.Spans, node.Cluster.Spans = telemetry.spans, telemetry.spans
+	node.Env.Spans = telemetry.spans
 	for _, text := range append(s.table.Warnings(), insecureSettings(o)...) {
 		log.Warn(text)
 	}
 	if o.Archived() && !o.Shared() {
-		s.standby = newStandby(o.Rooms)
+		s.standby = &standby{host: driver.Host{Env: node.Env, Rules: o.Rooms.Rules}}
 	}
 	backend, err := s.newAPI()
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 // standby stands in for the rooms of a node that is ready before it has the archive. An authorized request triggers the
 // takeover, and waits until the rooms are open. The gates bound the requests that wait. A nil standby makes no offer.
 type standby struct {
-	rules   *room.Rules
+	host    driver.Host
 	current atomic.Pointer[offer]
 	rooms   atomic.Pointer[room.Manager]
 	revoked *revoke.List // set before rooms
@@ -28,16 +28,8 @@ type offer struct {
 	over   chan struct{}
 }
 
-func newStandby(c room.Config) *standby { return &standby{rules: c.Rules} }
-
-// Driver gives the socket server the rules, and the requests once the rooms are open.
-func (b *standby) Driver() driver.Host {
-	host := driver.Host{Rules: b.rules}
-	if rooms := b.rooms.Load(); rooms != nil {
-		host.Requests = rooms.Driver().Requests
-	}
-	return host
-}
+// Driver gives the socket server the node's environment and rules.
+func (b *standby) Driver() driver.Host { return b.host }
 
 // offer begins an offer. The context that it returns ends with the first requestRooms.
 func (b *standby) offer(ctx context.Context) context.Context {

@@ -12,9 +12,9 @@ import (
 	"github.com/gobwas/ws"
 
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/storeserver"
+	"github.com/weftsync/weft/internal/wire/canvas"
 	"github.com/weftsync/weft/store/archive/location"
 )
 

@@ -19,7 +19,8 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/internal/assembly"
-	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/wire/canvas"
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/archivetest"
 	"github.com/weftsync/weft/store/archive/location"
@@ -147,7 +148,7 @@ func TestWhoTakesTheArchive(t *testing.T) {
 				s := newServer(&settings.Server{OnePort: true, StartTimeout: 20 * time.Second}, nil, cli.Build{}, slog.New(slog.DiscardHandler))
 				s.node = assembly.New(s.nodeConfig(nil))
 				succeeds(t, s.node.Authorize(authz.Insecure{}))
-				s.replaced, s.standby, s.port = c.replaced, newStandby(s.settings.Rooms), &clientPort{memory: &memory{}}
+				s.replaced, s.standby, s.port = c.replaced, &standby{host: driver.Host{Env: s.node.Env}}, &clientPort{memory: &memory{}}
 				defer assembly.Background(func(ctx context.Context) {
 					single, err := s.takeArchive(ctx, a, archive.SingleConfig{Name: "waiting"})
 					s.abandonPort()

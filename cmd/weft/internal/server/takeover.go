@@ -14,13 +14,14 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
 	"github.com/weftsync/weft/internal/assembly"
 	"github.com/weftsync/weft/internal/assembly/revoke"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
 )
 
 // takeOverFolder copies to the archive what the data folder has and the archive lacks, so that no
 // room is served empty. It changes nothing in the folder, which need not exist.
-func (s *server) takeOverFolder(ctx context.Context, to room.Storage, memos revoke.Memos) error {
+func (s *server) takeOverFolder(ctx context.Context, to room.Storage, memos storage.Memos) error {
 	rooms, err := s.copyFolder(ctx, to, memos)
 	if err == nil && rooms > 0 {
 		s.log.Info("the archive now has everything in the data folder, whose files are no longer updated or erased and can be removed", "count", rooms)
@@ -29,7 +30,7 @@ func (s *server) takeOverFolder(ctx context.Context, to room.Storage, memos revo
 }
 
 // copyFolder does the work of takeOverFolder, and returns the number of rooms that it has compared.
-func (s *server) copyFolder(ctx context.Context, to room.Storage, memos revoke.Memos) (int, error) {
+func (s *server) copyFolder(ctx context.Context, to room.Storage, memos storage.Memos) (int, error) {
 	dir := s.settings.DataDir
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return 0, nil

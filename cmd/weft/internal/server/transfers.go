@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 )
 
 const (

@@ -18,10 +18,10 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
-	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/testutil/poll"
 	"github.com/weftsync/weft/internal/testutil/program"
 	"github.com/weftsync/weft/internal/testutil/testrand"
+	"github.com/weftsync/weft/internal/wire/canvas"
 )
 
 // webhookEvent is a webhook as an application sees it.

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/weftsync/weft/internal/testutil/lists"
 )
 
 // The Helm chart puts its settings value in a ConfigMap, which is widely readable. It therefore
@@ -41,10 +43,8 @@ func TestChartKnowsWhereSettingsApply(t *testing.T) {
 				want = append(want, s.Name)
 			}
 		}
-		slices.Sort(want)
-		slices.Sort(only[name])
-		if !slices.Equal(only[name], want) {
-			t.Errorf("%s: the chart lists\n%v, want\n%v", name, only[name], want)
+		if difference := lists.Difference(only[name], want); difference != "" {
+			t.Errorf("%s: the chart's list is wrong:%s", name, difference)
 		}
 	}
 }

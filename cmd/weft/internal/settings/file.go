@@ -9,10 +9,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weftsync/weft/internal/near"
-	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/internal/usertext"
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/shorttext"
+	"github.com/weftsync/weft/internal/text/usertext"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 )
 
 const configName = "config"
@@ -59,7 +58,7 @@ func readFile(path string, known Table) (map[string]fileValue, []error) {
 			if end := strings.IndexAny(shown, ":= "); end >= 0 { // a value follows, which may be a secret
 				shown = shown[:end+1] + "…"
 			}
-			problems = append(problems, fmt.Errorf("line %d: unknown setting %q%s", f.Line, shorttext.Truncate(shown, maxShown), near.Suggest("", name, names)))
+			problems = append(problems, fmt.Errorf("line %d: unknown setting %q%s", f.Line, shorttext.Truncate(shown, maxShown), shorttext.Suggest("", name, names)))
 			continue
 		}
 		text, ok := s.fileText(f.Value)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 // A Kind parses a setting's text into a value.

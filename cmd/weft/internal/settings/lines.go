@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/text/usertext"
 )
 
 // Lines returns the secrets in a file, one per line. Surrounding whitespace, empty lines and

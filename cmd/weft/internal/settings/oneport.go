@@ -4,8 +4,8 @@ import (
 	"net"
 	"strconv"
 
-	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/shorttext"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 )
 
 // imageAdminListen is the value of WEFT_ADMIN_LISTEN in the Dockerfile.

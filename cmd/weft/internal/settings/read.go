@@ -11,8 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/weftsync/weft/internal/near"
-	"github.com/weftsync/weft/internal/shorttext"
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 // ErrHelp is what [Table.Read] returns when the arguments ask for help.
@@ -189,7 +188,7 @@ func (t Table) flagError(command string, err error) error {
 		for _, s := range t.All() {
 			names = append(names, "--"+s.Name)
 		}
-		return UsageError("there is no flag --%s%s: see %s --help", shorttext.Truncate(name, maxShown), near.Suggest("--", name, names), command)
+		return UsageError("there is no flag --%s%s: see %s --help", shorttext.Truncate(name, maxShown), shorttext.Suggest("--", name, names), command)
 	}
 	if bare, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
 		return UsageError("--%s needs a value", bare.GetSpecifiedName())
@@ -217,7 +216,7 @@ func (t Table) UnknownVariables(env map[string]string) []Unknown {
 	var list []Unknown
 	for name, value := range env {
 		if strings.HasPrefix(name, envPrefix) && !isInjectedVariable(name, value) && !slices.Contains(known, name) {
-			list = append(list, Unknown{name, near.Suggest(envPrefix, name, known)})
+			list = append(list, Unknown{name, shorttext.Suggest(envPrefix, name, known)})
 		}
 	}
 	slices.SortFunc(list, func(a, b Unknown) int { return strings.Compare(a.Name, b.Name) })

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weftsync/weft/internal/testutil/lists"
 )
 
 func writeFile(t *testing.T, text string) (path string) {
@@ -176,9 +178,8 @@ func TestHelpListsEverySetting(t *testing.T) {
 	for _, s := range table.All() {
 		names = append(names, s.Name)
 	}
-	slices.Sort(names)
-	if want := slices.Sorted(maps.Keys(promised)); !slices.Equal(names, want) {
-		t.Fatalf("settings are\n%s, want\n%s", names, want)
+	if difference := lists.Difference(names, slices.Collect(maps.Keys(promised))); difference != "" {
+		t.Fatalf("the settings differ from the list in this file:%s", difference)
 	}
 	paragraphs := map[string]string{}
 	for _, part := range strings.Split("\n"+table.Help(true), "\n  --")[1:] {

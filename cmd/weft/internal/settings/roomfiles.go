@@ -1,6 +1,6 @@
 package settings
 
-import "github.com/weftsync/weft/internal/filestore"
+import "github.com/weftsync/weft/internal/storage/filestore"
 
 // RoomFiles holds the settings for the files of rooms.
 type RoomFiles struct {

@@ -6,7 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/rulesfile"
 )

@@ -222,7 +222,7 @@ func (o *Server) Table() Table {
 		}},
 		{"Timing", []*Setting{
 			{Name: "gather", Kind: Duration(&sockets.GatherDelay, 0), Default: "4ms",
-				Usage: "how long a busy node may delay messages for a client, to batch them into one write. The delay starts when the node sends 20,000 messages per second, and reaches this value at 40,000. An overloaded node batches at any message rate, and for longer; 0 turns both off"},
+				Usage: "how long a node that keeps up may delay messages for a client, to batch them into one write. The delay starts when the node sends 20,000 messages per second, and reaches this value at 40,000. A node that is short of CPU batches at any message rate, and for longer; 0 turns both off"},
 			{Name: "ping-interval", Kind: Duration(&sockets.PingInterval, minDuration), Default: "25s",
 				Usage: "time between two pings"},
 			{Name: "pong-timeout", Kind: Duration(&sockets.PongTimeout, minDuration), Default: "10s",

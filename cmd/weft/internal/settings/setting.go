@@ -15,8 +15,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weftsync/weft/internal/shorttext"
-	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/text/shorttext"
+	"github.com/weftsync/weft/internal/text/usertext"
 	"github.com/weftsync/weft/room"
 )
 

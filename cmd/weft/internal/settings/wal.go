@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/room"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/internal/text/yamlfile"
 )
 
 // Warnings returns sentences about what was accepted in the settings, or in their files as last

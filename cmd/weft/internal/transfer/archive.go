@@ -9,8 +9,7 @@ import (
 	"sync"
 
 	"github.com/weftsync/weft/internal/assembly/revoke"
-	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/internal/wal"
+	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -18,10 +17,10 @@ import (
 // FromArchive returns a source of all that an archive holds, with the changes in its write-ahead log. It writes nothing.
 func FromArchive(a *archive.Archive) Source {
 	from := archived{a, new(archiveLog)}
-	return Source{from, revoke.New(from), storedFiles(filestore.Of(a), erasureIn(from.Export))}
+	return Source{from, revoke.New(from), storedFiles(a.Traits().Files, erasureIn(from.Export))}
 }
 
-// archived adapts an archive to [Exporter] and [revoke.Memos].
+// archived adapts an archive to [Exporter] and [storage.Memos].
 type archived struct {
 	archive *archive.Archive
 	log     *archiveLog
@@ -35,7 +34,7 @@ type archiveLog struct {
 
 // tails reads the log once, and before any room: a running node removes changes from the log as it saves them.
 func (a archived) tails(ctx context.Context) (*wal.Tails, error) {
-	a.log.once.Do(func() { a.log.tails, a.log.err = wal.Read(ctx, wal.StorageInfoOf(a.archive).Last(ctx)) })
+	a.log.once.Do(func() { a.log.tails, a.log.err = wal.Read(ctx, a.archive.Traits().Log().Last(ctx)) })
 	return a.log.tails, a.log.err
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"github.com/weftsync/weft/internal/assembly/revoke"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
 )
@@ -25,7 +24,7 @@ func (j *Job) Export(ctx context.Context, from Source, ids []string, to *store.F
 	if err := j.exportRooms(ctx, from, ids, folder); err != nil || j.incomplete { // files are in the archive that cannot be read
 		return err
 	}
-	return j.copyFiles(ctx, from.Files.only(ids), storedFiles(filestore.Of(to), folder.lastErasure), ImportOptions{})
+	return j.copyFiles(ctx, from.Files.only(ids), storedFiles(to.Traits().Files, folder.lastErasure), ImportOptions{})
 }
 
 // exportFolder is the folder that an export writes.
@@ -50,7 +49,7 @@ func (f *exportFolder) Save(ctx context.Context, id string, s *room.Snapshot) er
 		return err
 	}
 	f.erased.Store(id, s.Erased())
-	files := filestore.Of(f.File)
+	files := f.File.Traits().Files
 	if err := files.Erase(ctx, id, s.Erased()); err != nil || !s.Deleted() {
 		return err
 	}

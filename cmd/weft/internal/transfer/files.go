@@ -12,7 +12,7 @@ import (
 
 	"github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/room"
 )
 

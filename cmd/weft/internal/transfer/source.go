@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/assembly/revoke"
-	"github.com/weftsync/weft/internal/filestore"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
 )
@@ -70,7 +69,7 @@ func yieldIDs(ids []string) iter.Seq2[string, error] {
 // FromFolder returns a source of all that a folder holds.
 func FromFolder(f *store.Folder) Source {
 	all := folder{f, f.Rooms()}
-	return Source{all, revoke.New(all), storedFiles(filestore.Of(f), erasureIn(f.LoadStored))}
+	return Source{all, revoke.New(all), storedFiles(f.Traits().Files, erasureIn(f.LoadStored))}
 }
 
 // FromFile returns a source of the room in a view from [store.OpenRoomFile], and of nothing else in
@@ -79,7 +78,7 @@ func FromFile(f *store.Folder) Source {
 	return Source{struct{ Exporter }{folder{f, f.Rooms()}}, revoke.New(nil), FromFolder(f).Files.only(f.Rooms())}
 }
 
-// folder adapts a folder to [Exporter] and [revoke.Memos].
+// folder adapts a folder to [Exporter] and [storage.Memos].
 type folder struct {
 	*store.Folder
 	ids []string

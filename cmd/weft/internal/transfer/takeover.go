@@ -7,7 +7,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room"
 )
 
@@ -49,7 +49,7 @@ func (j *Job) TakeOver(ctx context.Context, from Source, to room.Storage, revoca
 	if err != nil {
 		return err
 	}
-	return j.copyFiles(ctx, from.Files, storedFiles(filestore.Of(to), erasureIn(to.Load)), ImportOptions{})
+	return j.copyFiles(ctx, from.Files, storedFiles(storage.Describe(to).Files, erasureIn(to.Load)), ImportOptions{})
 }
 
 // withMeasuresOf adds to s the bans and grants of other that are in effect. It returns s itself if it lacks none.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
 	"github.com/weftsync/weft/store/archive/internal/rooms"

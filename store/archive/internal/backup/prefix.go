@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weftsync/weft/internal/filestore"
-	"github.com/weftsync/weft/internal/roomprefix"
+	"github.com/weftsync/weft/internal/storage/filestore"
+	"github.com/weftsync/weft/internal/text/naming"
 	"github.com/weftsync/weft/store/archive/internal/format"
 )
 
@@ -16,7 +16,7 @@ func (c *copier) checkNewPrefix(ctx context.Context) error {
 	if c.Prefix == "" {
 		return nil
 	}
-	if err := roomprefix.Check(c.Prefix); err != nil {
+	if err := naming.CheckPrefix(c.Prefix); err != nil {
 		return fmt.Errorf("the prefix %w", err)
 	}
 	if found, err := c.selectsAny(ctx); found || err != nil {

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/varint"
+	"github.com/weftsync/weft/internal/wire/varint"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )

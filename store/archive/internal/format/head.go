@@ -23,7 +23,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/meta"
-	"github.com/weftsync/weft/internal/varint"
+	"github.com/weftsync/weft/internal/wire/varint"
 	"github.com/weftsync/weft/room"
 )
 

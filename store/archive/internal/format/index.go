@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room/history"
 )
 
@@ -207,6 +208,7 @@ type Pin struct {
 	Snapshot
 	ID    string `json:"id"`
 	Label string `json:"label"`
+	Saved int64  `json:"saved,omitempty"` // the time at which a user has named the version
 }
 
 // NewVersionID returns an id for a pin. The id begins with a letter, so it cannot be mistaken for a timestamp.
@@ -215,7 +217,11 @@ func NewVersionID() string { return "v" + RandomName() }
 // Version returns the pin as the history API shows it.
 func (p Pin) Version() history.Version {
 	at := p.Point()
-	return history.Version{ID: p.ID, Name: p.Label, Timestamp: at.Timestamp, Time: at.Time}
+	v := history.Version{ID: p.ID, Name: p.Label, Timestamp: at.Timestamp, Time: at.Time}
+	if p.Saved != 0 {
+		v.SavedAt = meta.FromClock(p.Saved)
+	}
+	return v
 }
 
 // PinIndex returns the index of the pin with an id, or -1.
@@ -250,6 +256,6 @@ func (h *Head) PinRecovered(was *Head) *Object {
 		h.Pins = slices.Delete(h.Pins, at, at+1)
 	}
 	s := Snapshot{Seq: was.Seq, Timestamp: was.Timestamp, Time: cmp.Or(was.Changed, was.Saved), Kind: KindRecovered}
-	h.Pins = append(h.Pins, Pin{s, NewVersionID(), "Before lost changes were recovered"})
+	h.Pins = append(h.Pins, Pin{Snapshot: s, ID: NewVersionID(), Label: "Before lost changes were recovered"})
 	return &h.Pins[len(h.Pins)-1].Object
 }

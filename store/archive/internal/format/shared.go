@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weftsync/weft/internal/varint"
+	"github.com/weftsync/weft/internal/wire/varint"
 )
 
 // The size limits, in bytes, of the objects that all rooms share.

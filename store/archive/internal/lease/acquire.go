@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weftsync/weft/internal/setting"
+	"github.com/weftsync/weft/internal/text/setting"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/store/archive/internal/format"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weftsync/weft/internal/cost"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/filestore"
+	"github.com/weftsync/weft/internal/storage/filestore"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
 )

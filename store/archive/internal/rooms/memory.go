@@ -3,8 +3,8 @@ package rooms
 import (
 	"context"
 
-	"github.com/weftsync/weft/internal/cost"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/memory/cost"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 )

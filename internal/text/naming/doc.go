@@ -1,0 +1,2 @@
+// Package naming says what the name of a role, and the prefix of a customer's rooms, may be.
+package naming

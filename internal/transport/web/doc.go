@@ -1,0 +1,2 @@
+// Package web has what the pages' port and the API share of HTTP.
+package web
