@@ -24,6 +24,7 @@ export default defineConfig(
   { languageOptions: { parserOptions: { projectService: true } } },
   {
     files: ['src/browser/**/*.ts'],
+    ignores: ['src/browser/test/**'],
     plugins: { compat, tscompat },
     settings: { browsers },
     rules: {

@@ -108,6 +108,7 @@ test('one answer about health', { timeout: 420_000 }, async (t) => {
 
   await t.test('Redis is stopped', async () => {
     await until('the nodes to recover', async () => (await call('GET', 'health')).status !== 'critical', 60_000)
+    for (const page of Object.values(views)) await page.locator('#findings .critical').first().waitFor({ state: 'detached' }) // or they show the hang
     process.kill(redis.pid, 'SIGKILL')
     await allSay('Edits are not being saved', /Redis cannot be reached.*Check /)
     assert.equal(await views.overview.locator('#findings .critical').count(), 1)

@@ -106,6 +106,32 @@ test('moderation hits the right person, and holds', { timeout: 240_000 }, async 
     assert.ok((await call('GET', 'rooms/class-1/sessions')).items.every((s) => s.metadata.name !== 'Ann'))
   })
 
+  await t.test('a banned person has no tools, also after going offline', async () => {
+    assert.doesNotMatch(await ann.getByTestId('notice').textContent(), /What you draw/)
+    const before = await ann.evaluate(() => window.weft.strokes())
+    for (const y of [350, 400]) {
+      assert.equal(await ann.getByTestId('tool-pen').isVisible(), false)
+      await ann.keyboard.press('p')
+      await stroke(ann, y)
+      await ann.locator('#badge').click()
+    }
+    assert.equal(await ann.evaluate(() => window.weft.strokes()), before)
+  })
+
+  await t.test('a kicked person reads the reason, also after they are back', async () => {
+    await desk.mouse.move(0, 0)
+    await rowOf(desk, 'Ann').waitFor({ state: 'detached' })
+    await press(rowOf(desk, 'Robert'), 'Moderate…')
+    await desk.getByLabel('Action').selectOption('kick')
+    await desk.getByLabel('Reason').fill('Stop scribbling')
+    await press(desk, 'Apply')
+    const notice = bob.getByTestId('notice').getByText('Stop scribbling')
+    await notice.waitFor()
+    await isSynced(bob)
+    await notice.click()
+    await bob.getByTestId('notice').waitFor({ state: 'hidden' })
+  })
+
   await t.test('the next dialog is empty, and each action works with its defaults', async () => {
     await desk.mouse.move(0, 0)
     await rowOf(desk, 'Ann').waitFor({ state: 'detached' })
@@ -131,6 +157,28 @@ test('moderation hits the right person, and holds', { timeout: 240_000 }, async 
     await desk.getByText('This covers only this tab').waitFor()
     await press(desk, 'Apply')
     await desk.locator('#measure-list li', { hasText: 'The tab guest is banned' }).waitFor()
+  })
+
+  await t.test('"Add…" offers the known people, takes a name, and calls an unknown subject so', async () => {
+    const add = async (text) => {
+      await desk.getByLabel('Subject').fill(text)
+      await press(desk, 'Apply')
+    }
+    for (const [sub, name] of [['u-1', 'Dora'], ['u-2', 'Twin'], ['u-3', 'Twin']]) await enter(t, nodes[2].clients, 'class-1', sub, devToken(JSON.stringify({ sub, name })))
+    await rowOf(desk, 'Twin').nth(1).waitFor()
+    await press(desk, 'Add…')
+    assert.equal(await desk.locator('#moderate-known [value="u-1"]').textContent(), 'Dora (u-1)')
+    await add('Twin')
+    await desk.getByText('Several people are called “Twin”').waitFor()
+    await add('Nobody')
+    await desk.getByText('“Nobody” is an unknown subject').waitFor()
+    await add('dora')
+    await desk.locator('#measure-list li', { hasText: 'Dora (u-1) is banned' }).waitFor()
+    assert.doesNotMatch(await desk.locator('#measure-list').textContent(), /Nobody|Twin/)
+    await press(desk, 'Add…')
+    await add('newcomer')
+    await press(desk, 'Apply anyway')
+    await desk.locator('#measure-list li', { hasText: 'newcomer is banned' }).waitFor()
   })
   assert.deepEqual([desk.errors, ann.errors, bob.errors], [[], [], []])
 })
@@ -244,6 +292,7 @@ test('keys and finding things', { timeout: 180_000 }, async (t) => {
     await page.getByRole('searchbox').fill(' acme/ ')
     await press(page, 'And 201 quieter ones')
     await page.getByRole('searchbox').press('Enter')
+    await page.getByText('Several rooms start with that').waitFor()
     assert.equal(await page.locator('#room-list tr').count(), 251)
     await page.locator('#usage', { hasText: /acme\/… has 251 rooms · 0 open tabs · .* of documents · 0 B of files · .* of history/ }).waitFor()
     await page.getByRole('searchbox').fill('acme/24')
@@ -254,6 +303,17 @@ test('keys and finding things', { timeout: 180_000 }, async (t) => {
     await page.getByRole('link', { name: 'Open the room' }).click()
     await page.getByText('No room with this id has a history').waitFor()
     assert.deepEqual(page.errors, [])
+    await page.context().close()
+  })
+
+  await t.test('Enter opens the room with the typed id, or the only one that starts with it', async () => {
+    const page = await open(browser, admin)
+    for (const [typed, id] of [['jum', 'jumps'], ['acme/24', 'acme/24']]) {
+      await page.getByRole('searchbox').fill(typed)
+      await page.keyboard.press('Enter')
+      await heading(page, id).waitFor()
+      await page.goBack()
+    }
     await page.context().close()
   })
 

@@ -173,6 +173,33 @@ test('the page of one node', { timeout: 180_000 }, async (t) => {
     assert.deepEqual(page.errors, [])
   })
 
+  await t.test("shows a finding's time as a local one", async () => {
+    const page = await open(browser, url, { timezoneId: 'Asia/Tokyo' })
+    const finding = { severity: 'warning', effect: 'Trouble', cause: 'a node died at 2026-05-01T09:30:00Z', advice: ['read its log since 2026-05-01T20:00:00.5Z'] }
+    await page.route('**/v1/health', (route) => route.fulfill({ json: { status: 'warning', findings: [finding] } }))
+    await type(page, 'key-of-all')
+    await page.getByText('A node died at 1 May 2026, 18:30:00').waitFor()
+    await page.getByText('Read its log since 2 May 2026, 05:00:00').waitFor()
+    await page.context().close()
+  })
+
+  await t.test('leaves no tile alone in a row', async () => {
+    const page = await open(browser, url)
+    const metrics = ['ack_seconds_bucket{le="+Inf"}', 'log_lag_seconds_bucket{le="+Inf"}', 'checkpoint_age_seconds', 'archive_lag_seconds', 'archive_copying_rooms']
+    let count = 0
+    await page.route('**/metrics', (route) => route.fulfill({ body: metrics.slice(0, count).map((name) => `weft_${name} 1\n`).join('') }))
+    await type(page, 'key-of-all')
+    for (count of [4, 5]) {
+      await page.locator('#numbers > div').nth(2 + count).waitFor()
+      for (const width of [1280, 1100, 768]) {
+        await page.setViewportSize({ width, height: 800 })
+        const tops = await page.locator('#numbers > div').evaluateAll((tiles) => tiles.map((tile) => tile.offsetTop))
+        assert.equal(tops.at(-1), tops.at(-2), `${tops.length} tiles at ${width} px`)
+      }
+    }
+    await page.context().close()
+  })
+
   await t.test('says that all is well only if it is told so', async () => {
     const page = await openWith(browser, 'key-of-all', url)
     await page.route('**/v1/health', (route) => route.fulfill({ status: 404, json: { detail: 'there is nothing at this address' } }))

@@ -11,7 +11,7 @@ import { Client } from '@modelcontextprotocol/client'
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio'
 import { createClient } from '@weftsync/weft'
 import { type Board, readBoard, readPeople } from '@weftsync/weft/editor'
-import { Cluster } from './cluster.js'
+import { Cluster } from './cluster.ts'
 
 const keys = [
   { id: 'backend', scopes: ['rooms:read', 'rooms:write'] },

@@ -125,6 +125,62 @@ await test("the example's boards", async (t) => {
     await home.goto(site)
   })
 
+  await t.test('a kicked student reads why', async () => {
+    const { items } = await weft.client.listSessions({ room })
+    await weft.client.endSession({ room, session: items.find(({ subject }) => subject === 'sam')!.id, reason: 'Eyes to the front' })
+    await sam.page.getByText('Eyes to the front').click()
+    await sam.loaded()
+  })
+
+  await t.test("undoing a restore keeps the teacher's later work", async () => {
+    const asTess = { room, 'Weft-On-Behalf-Of': tess.name }
+    const addNote = async () => {
+      const key = `${crypto.randomUUID()}/block`
+      await weft.client.patchDocument({ ...asTess, body: { documentPatches: [{ [key]: { _exists: true, tag: 'sticky-note' } }] } })
+      return key
+    }
+    const undone = await addNote()
+    await weft.client.restoreRoom({ ...asTess, body: { version: 'First' } })
+    const later = await addNote()
+    await button('restored an earlier state').click()
+    await tess.page.setViewportSize({ width: 320, height: 600 })
+    await button('Back to now').waitFor()
+    await tess.page.frameLocator('iframe').locator('.wov-root').waitFor()
+    await tess.page.screenshot({ path: '../screenshots/preview-phone.png' })
+    const header = (await tess.page.locator('#app > header').boundingBox())!
+    for (const part of await tess.page.locator('#app > header > *').all()) {
+      const box = (await part.boundingBox())!
+      assert.ok(box.y >= header.y && box.y + box.height <= header.y + header.height, 'the header holds its parts')
+    }
+    assert.ok((await title(tess).boundingBox())!.width > 100, 'the title can be read')
+    await tess.page.setViewportSize({ width: 1000, height: 700 })
+    await button('Undo this restore').click()
+    await agree(room, [], (document) => assert.ok(undone in document && later in document))
+  })
+
+  await t.test('a version is listed under the time at which it was saved', async () => {
+    const versions = [{ id: 'v1', name: 'Idle', timestamp: 1, time: '2020-03-03T12:00:00Z', savedAt: '2021-04-04T12:00:00Z' }]
+    await tess.page.route('**/versions', (route) => route.fulfill({ json: { versions } }))
+    assert.match(await button('Idle').innerText(), /2021/)
+    await tess.page.unroute('**/versions')
+  })
+
+  await t.test('the open pages return when a deleted board is brought back', async () => {
+    const { page: unaware } = await sam.newTab()
+    await unaware.route('**/token', (route) => route.abort())
+    await button('Delete Art', home).click()
+    await unaware.getByText('This board is gone').waitFor()
+    await sam.page.getByText(noBoard).waitFor()
+    await button('Bring it back').waitFor()
+    await home.getByRole('link', { name: 'Art' }).click()
+    await button('Bring it back', home).click()
+    await home.getByText('Saved', { exact: true }).waitFor()
+    await unaware.unroute('**/token')
+    for (const page of [tess.page, sam.page, unaware]) await page.getByText('Saved', { exact: true }).waitFor()
+    await unaware.close()
+    await home.goto(site)
+  })
+
   const { timestamp } = await weft.client.getDocument({ room })
   const photos = async () => (await weft.client.listFiles({ room })).items
   const [photo] = await photos()

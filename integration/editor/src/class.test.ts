@@ -8,7 +8,7 @@ import { eventually } from './eventually'
 import { keysOf, startExample } from './example'
 import { Person, type Point } from './person'
 import type { Components } from './probe'
-import { countStored } from './stored'
+import { allStored, countStored } from './stored'
 
 const room = 'class'
 
@@ -115,6 +115,60 @@ await test('unsaved work on a shared computer', async (t) => {
     assert.deepEqual(await words(page), ['Friday'])
   })
 
+  await t.test("a deleted board's unsent words are shown, and an erased board leaves the browser", async (t) => {
+    const asTeacher = async (method: string, path: string, body?: object) => {
+      const response = await fetch(`${site}/api/${path}`, { method, headers: { origin: site, cookie: 'name=tess; role=teacher' }, body: JSON.stringify(body) })
+      assert.ok(response.ok, path)
+      return response
+    }
+    const create = async (title: string) => ((await (await asTeacher('POST', 'boards', { title })).json()) as { room: string }).room
+    const erase = (room: string) => asTeacher('POST', `rooms/${room}/erase`)
+    const [essay, album] = [await create('My Essay'), await create('Album')]
+    const ida = await Person.open(browser, 'ida', site, 'student', album, 'module')
+    const { page } = ida
+    t.after(() => page.context().close())
+    const stored = () => page.evaluate(allStored)
+    async function write(text: string, at: Point) {
+      await ida.pick('note')
+      await ida.drag(at)
+      await ida.type(text)
+      await ida.frames()
+    }
+    await write('Holiday', [200, 300])
+    await ida.deselect()
+    await page.locator('.wov-toolbar input[type=file]').setInputFiles({ name: 'a.png', mimeType: 'image/png', buffer: await page.screenshot() })
+    await agree(album, [], (document) => assert.ok(Object.values(document).some(({ uploadState }) => uploadState === 'complete')))
+    await eventually(async () => assert.match(await stored(), /\/cache\/.*Holiday/s))
+
+    await page.goto(`${site}/?room=${essay}`)
+    await ida.loaded()
+    await write('Sent', [200, 300])
+    await ida.deselect()
+    await ida.sendAll()
+    await page.evaluate(() => window.board!.room.disconnect())
+    await write('Dear diary', [500, 300])
+    for (const room of [essay, album]) await asTeacher('POST', `rooms/${room}/delete`)
+    await page.evaluate(() => window.board!.room.reconnect())
+    await page.getByText('This board was deleted before it had your words').waitFor()
+    assert.deepEqual(await words(page), ['Dear diary'])
+    await page.screenshot({ path: '../screenshots/class-deleted.png' })
+
+    await erase(album)
+    await page.getByRole('link', { name: 'All boards' }).click()
+    await page.getByRole('heading', { name: 'My Essay' }).waitFor()
+    await eventually(async () => assert.doesNotMatch(await stored(), /album|Holiday/i))
+    const asked = page.waitForEvent('dialog').then(async (dialog) => (await dialog.dismiss(), dialog.message()))
+    await page.getByRole('button', { name: 'Log out' }).click()
+    assert.match(await asked, /to “My Essay” could not/)
+
+    await page.goto('about:blank')
+    await erase(essay)
+    await page.goto(`${site}/?room=${essay}`)
+    await page.getByText('This board was deleted for good').waitFor()
+    await eventually(async () => assert.doesNotMatch(await stored(), /[Ee]ssay|>Sent<|diary/))
+    assert.deepEqual(await words(page), ['Dear diary'])
+  })
+
   await t.test('after a logout, the other tabs and Back lead to the login, and the next user sees nothing', async () => {
     const other = await sam.newTab()
     await other.page.evaluate(() => window.board!.room.disconnect())
@@ -141,6 +195,6 @@ await test('unsaved work on a shared computer', async (t) => {
     await page.getByRole('button', { name: 'Enter as a student' }).click()
     await page.getByText('Tuesday').waitFor()
     assert.deepEqual(await words(page), [])
-    assert.doesNotMatch(await page.evaluate(() => JSON.stringify(localStorage)), /Friday/)
+    assert.doesNotMatch(await page.evaluate(() => JSON.stringify(localStorage)), /Friday|sam/)
   })
 })

@@ -10,7 +10,7 @@ export function connect(store: { adapters: object[] }, { url, room, getToken, ed
   let status = 'connecting'
   const adapter = new WebsocketAdapter({ url, documentId: room, clientId: crypto.randomUUID(), usePersistence: false, components, singletons, onSynced: () => (status = 'saved') })
   store.adapters.push(adapter)
-  void Promise.resolve(getToken()).then((credentials) => {
+  void Promise.resolve(getToken(room)).then((credentials) => {
     adapter.setToken((credentials as { token: string }).token)
     return adapter.init()
   })
@@ -23,4 +23,4 @@ export function connect(store: { adapters: object[] }, { url, room, getToken, ed
   }
 }
 
-export { clearStorage, createAssetProvider, sanitizeState, sendUnsentWork } from '../../../npm/dist/browser'
+export { clearStorage, createAssetProvider, listUnsentWork, sanitizeState, sendUnsentWork } from '../../../npm/dist/browser'

@@ -188,6 +188,74 @@ await test('history in the pages', async (t) => {
     await desk.close()
   })
 
+  const put = (room: string, key: string, exists: boolean, author = 'ada') =>
+    api('PATCH', `${room}/document`, { documentPatches: [{ [`${key}/Text`]: { _exists: exists } }] }, { 'Weft-On-Behalf-Of': author })
+  const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).last().click()
+
+  await t.test('a loss raises the alarm although its author draws meanwhile, and erasing new lines does not', async () => {
+    await api('PUT', 'dots')
+    for (let n = 0; n < 30; n++) await put('dots', `note-${n}`, true)
+    for (let n = 0; n < 18; n++) {
+      await put('dots', `note-${n}`, false)
+      if (n % 3 < 2) await put('dots', `dot-${n}`, true)
+    }
+    for (let n = 0; n < 24; n++) await put('dots', `line-${n >> 1}`, n % 2 === 0, 'bob')
+    const desk = await open(`${admin}/#room=dots`)
+    await desk.locator('#losses li', { hasText: 'deleted 18 shapes' }).waitFor()
+    assert.equal(await desk.locator('#losses li').count(), 1)
+    await press(desk, 'Bring it back…')
+    await desk.getByText('Dry run: 18 shapes created').waitFor()
+    await desk.close()
+  })
+
+  await t.test("a span that is older than the history begins at the room's beginning", async () => {
+    await api('PUT', 'imported', { timestamp: 77, state: { 'a/Text': { _exists: true }, 'b/Text': { _exists: true } } })
+    await put('imported', 'a', false)
+    await api('PUT', 'erased')
+    await put('erased', 'a', true)
+    await api('DELETE', 'erased?erase=true')
+    await api('PUT', 'erased')
+    await put('erased', 'b', true)
+    const desk = await open(admin)
+    for (const [room, dryRun, changes] of [
+      ['dots', '24 shapes deleted', ['24 components created, in 24 shapes', '30 components created and deleted again, in 30 shapes']],
+      ['erased', 'nothing would change', ['1 component created or replaced, in 1 shape']],
+      ['imported', '1 shape created', ['1 component deleted, in 1 shape']],
+    ] as const) {
+      await desk.goto(`${admin}/#room=${room}`)
+      await desk.getByRole('heading', { name: room }).waitFor()
+      await press(desk, 'Last hour')
+      await press(desk, 'Undo this span…')
+      await desk.getByText(`Dry run: ${dryRun}`).waitFor()
+      await press(desk, 'Cancel')
+      await press(desk, 'What changed')
+      await eventually(async () => assert.deepEqual(await desk.locator('#difference h3').allTextContents(), changes))
+      await press(desk, 'Close')
+    }
+    await press(desk, 'Changes') // of the import
+    await desk.getByText('2 components created').waitFor()
+    await desk.close()
+  })
+
+  await t.test('an author can be undone without a span, and the list goes on following them', async () => {
+    const desk = await open(`${admin}/#room=dots`, (page) => page.clock.install())
+    await desk.locator('#span-author').focus()
+    await desk.locator('#span-author').selectOption({ label: 'bob' })
+    await put('dots', 'late', true, 'bob')
+    await desk.clock.setSystemTime(Date.now() + 60_000) // the page loads the history at most every ten seconds
+    await desk.locator('#items li', { hasText: '13 shapes created' }).waitFor()
+    await press(desk, 'Undo this span…')
+    await desk.getByText('Dry run: 1 shape deleted').waitFor()
+    await desk.close()
+  })
+
+  await t.test('a version is listed under the time at which it was saved', async () => {
+    const versions = [{ id: 'v1', name: 'Idle', timestamp: 1, time: '2020-03-03T12:00:00Z', savedAt: '2021-04-04T12:00:00Z' }]
+    const desk = await open(`${admin}/#room=dots`, (page) => page.route('**/versions', (route) => route.fulfill({ json: { versions } })))
+    assert.match(await desk.locator('#version-list time').innerText(), /2021/)
+    await desk.close()
+  })
+
   await t.test('dragging selects the right one of an hour that occurs twice', async () => {
     const counts = { created: 1, changed: 0, deleted: 0 }
     const items = ['01:50', '00:10'].map((clock, at) => {
@@ -257,7 +325,7 @@ await test('history in the pages', async (t) => {
     const desk = await open(`${admin}/#room=gone`, (page) => page.route('**/v1/me', (route) => route.fulfill({ json: { id: 'reader', scopes: ['rooms:read'] } })))
     await desk.getByRole('button', { name: 'Last hour' }).click()
     await desk.getByRole('button', { name: 'What changed' }).click()
-    await desk.getByText('1 component created or replaced').waitFor()
+    await desk.getByText('1 component created').waitFor()
     await desk.keyboard.press('Escape')
     const offered = await desk.locator(':is(#history, #versions) button:visible').allTextContents()
     assert.deepEqual([...new Set(offered)], ['Refresh', 'Last hour', 'All', 'What changed', 'Changes'])

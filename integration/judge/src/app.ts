@@ -24,6 +24,8 @@ export const components: Record<string, AnyCanvasComponentDef> = {
   // For roles: a layer, and the place of an entity in a layer.
   Layer: defineCanvasComponent({ name: 'Layer', sync: 'document' }, { locked: field.boolean(), text: text() }),
   Place: defineCanvasComponent({ name: 'Place', sync: 'document' }, { to: field.ref(), x: field.float64() }),
+  // For roles too: the room sets its author.
+  Remark: defineCanvasComponent({ name: 'Remark', sync: 'document' }, { author: text(), text: text() }),
 
   // For rules: a field of every type.
   Frame: defineCanvasComponent({ name: 'Frame', sync: 'document' }, frame),
@@ -85,16 +87,23 @@ export interface Role {
   delete?: 'all' | 'own'
   unlock?: boolean
   components?: string[]
+  onlyOwn?: string[]
 }
 
 export const roles: Record<string, Role | undefined> = {
   teacher: { create: true, change: 'all', delete: 'all', unlock: true },
   student: { create: true, change: 'own', delete: 'own' },
-  commenter: { create: true, change: 'own', delete: 'own', components: ['Note'] },
+  commenter: { create: true, change: 'own', delete: 'own', components: ['Note', 'Remark'] },
   assistant: { change: 'all', delete: 'own' },
   cleaner: { create: true, delete: 'all' },
+  member: { create: true, change: 'all', delete: 'all', onlyOwn: ['Note', 'Remark'] },
 }
 export const defaultRole = 'student'
+
+/** Returns on whose entities a role may change or delete a kind of component. */
+export function scopeOf(role: Role | undefined, right: 'change' | 'delete', kind: string): Role['change'] {
+  return role?.[right] === 'all' && role.onlyOwn?.includes(kind) ? 'own' : role?.[right]
+}
 
 /** The rules in which the files of two nodes differ, as they do during a rollout. */
 export const ruleVariants = [
@@ -108,6 +117,6 @@ export function rulesFile(mode: Mode, variant: number): string | undefined {
   return JSON.stringify({
     schema: { components: schema },
     ...(mode.rules && { trees: ['Frame.parent'], html: ['Card.html'], urls: ['Card.link'], ...ruleVariants[variant] }),
-    ...(mode.roles && { roles, defaultRole, locks: [{ field: 'Layer.locked', covers: 'Place.to' }], follows: ['Pin.to'], identity: { 'User.userId': 'sub' } }),
+    ...(mode.roles && { roles, defaultRole, locks: [{ field: 'Layer.locked', covers: 'Place.to' }], follows: ['Pin.to'], authors: ['Remark.author'], identity: { 'User.userId': 'sub' } }),
   })
 }

@@ -196,6 +196,16 @@ export function resentOutsideLock(finding: RoomFinding): boolean {
   return isResent && hidLostLock({ ...finding, key: place, field: 'to', actual: answer?.[place]?.to })
 }
 
+/** An offline edit has replaced the name in a lost entity's remark. The room has judged the answer by the new name, since it cannot see the old one. */
+export function hidLostName({ key, field, actual, before, returned, answer }: RoomFinding): boolean {
+  const remark = `${idOf(key)}/Remark`
+  const edit = returned?.pending[remark]
+  if (!returned || !edit || field !== '_exists' || !answer?.[key]?._exists) return false
+  const isRenamed = edit.author !== undefined && answer[remark]?.author === edit.author
+  const hidesName = actual === true ? edit._exists === false || (isRenamed && edit.author === returned.page.name) : isRenamed && edit.author !== returned.page.name
+  return hidesName && !Object.keys(before.snapshot.state).some((other) => idOf(other) === idOf(key))
+}
+
 /** The room lacks an entity's link to a lock, because an earlier page has cleared it offline. This page's answer has supplied it. */
 export function resentLinkToLock({ key, field, actual, before, answer, timeline }: RoomFinding): boolean {
   const clearedOffline = timeline.moments.some(({ lost, offline }) => !lost && offline?.[key]?.[field] === null)

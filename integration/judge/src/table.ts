@@ -85,6 +85,10 @@ export const table = {
     limit: 'a page takes an entity out of a locked layer while offline, and the room has lost that entity',
     room: signs.resentOutsideLock,
   },
+  'lost-author-field-edited': {
+    limit: 'a page changes the author field of a component while offline, or removes that component, and the room has lost its entity',
+    room: signs.hidLostName,
+  },
   'lost-entity-relocked': {
     limit: 'a page has brought a lost entity back outside its locked layer, and another page returns that saw it inside',
     room: signs.resentLinkToLock,

@@ -1,6 +1,6 @@
 // Connects one store to one room, and owns the parts that do so. The store shows the room's confirmed state, with the page's pending edits
-// on top.
-import { keyPrefixOf } from './boards.js'
+// on top. After the application has closed the room, the client stays in it until its unsent work is through.
+import { isClearedBy } from './boards.js'
 import { Confirmed } from './confirmed.js'
 import { isEditorStore, isSelectionLock, validateEditor } from './editor/fields.js'
 import { EventQueue } from './event-queue.js'
@@ -9,8 +9,10 @@ import { validatePhotoSide } from './files/photos.js'
 import { FrameSync } from './frame-sync.js'
 import { internalsOf, withoutProxy } from './internals.js'
 import { mergeRulesOf } from './merge-rules.js'
+import { displaceClosedClients, limitClosedClients, openClients } from './open-clients.js'
 import { Persistence } from './persistence.js'
-import { Connection, socketUrlOf, validateAccess } from './connection.js'
+import { Connection, isKick, serverOf, socketUrlOf, validateAccess } from './connection.js'
+import type { Reason } from './connection.js'
 import { Pacer } from './pacer.js'
 import { entityOf, equal, isEmpty } from './patch.js'
 import { Pending, firstNumberOf } from './pending.js'
@@ -21,17 +23,18 @@ import type { Screen } from './screen.js'
 import { Session } from './session.js'
 import type { SessionInfo, Message } from './session.js'
 import { StallDetector } from './stall.js'
+import { dropClaimed } from './taken-ids.js'
 import { Timer } from './timers.js'
 import type { Events, Options, Refusal, State } from './types.js'
+import { UnloadGuard } from './unload-guard.js'
 
 /** A hidden tab has no frames, so it looks for the application's writes at this interval, in milliseconds. */
 const hiddenCaptureInterval = 1000
 
+const closedLink = { state: 'closed', detail: undefined, progress: undefined } as const
+
 /** The latest client of each store. */
 const clients = new WeakMap<object, Client>()
-
-/** The clients of this page that have not left their rooms. */
-export const openClients = new Set<Client>()
 
 export class Client {
   state!: State
@@ -45,13 +48,17 @@ export class Client {
   readonly stall = new StallDetector(() => this.update())
   rejectedResyncSize = Infinity
   hasJoined = false
+  /** It aborts when the application closes the room. */
+  readonly #whileOpen = new AbortController()
+  /** It aborts when the client leaves the room. */
   readonly #lifetime = new AbortController()
+  /** Resolves when a client that has left has stored its work. */
+  #left?: Promise<void>
   readonly #listeners = new Set<{ type: string; listener: (event: never) => void }>()
   readonly #waiters = new Set<() => void>()
   readonly #hiddenCapture = new Timer()
   readonly #events = new EventQueue((event) => this.emit('event', event))
-  /** It is set while the browser asks before the page unloads. */
-  #unloadGuard?: AbortController
+  readonly #unloadGuard: UnloadGuard
   /** Whether the store has been closed, or has another client. */
   #isDetached = false
   #session?: Session
@@ -76,8 +83,12 @@ export class Client {
     validateAccess('connect', options)
     validateEditor(options.editor, world.defs)
     validatePhotoSide('connect', options.maxPhotoSide)
+    this.#unloadGuard = new UnloadGuard(platform, () => this.#wouldLoseWork)
     const tab = platform.id()
     const address = socketUrlOf(options.url, options.room, options.clientId || platform.id())
+    const board = { room: options.room, server: serverOf(options.url), formerServers: options.formerUrls?.map(serverOf) ?? [] }
+    if (previous && ![board.server, ...board.formerServers].includes(previous.persistence.board.server))
+      throw new TypeError('weft: this store has the board of another server; create a new store, or name that server in formerUrls')
     const schema = schemaOf(world.defs, options.trees)
     const rules = mergeRulesOf(world.defs, options.merge, !!options.editor || isEditorStore(world.defs))
     const redraw = (key: string) => void (schema(key) && this.frameSync.worldWriter.dirty.add(key))
@@ -86,14 +97,14 @@ export class Client {
         this.persistence.storage?.copy.markDirty(key)
         redraw(key)
       },
-      (key) => this.frameSync.screen.beforeDeletion(key),
+      (key) => this.screen.beforeDeletion(key),
     )
     this.pending = new Pending(tab, confirmed, schema, redraw, !!options.editor, rules)
     const isShared = (key: string) => world.defs.some(({ name }) => this.pending.tryView(`${entityOf(key)}/${name}`))
     this.presence = new Presence(redraw, options.editor ? isSelectionLock : undefined, isShared)
     this.persistence = new Persistence(
       platform,
-      options.room,
+      board,
       this.pending,
       {
         isConnected: () => !!this.#session,
@@ -103,11 +114,11 @@ export class Client {
       },
       previous?.persistence.predecessors,
     )
-    this.files = new Files(this, platform, address, this.#lifetime.signal)
-    this.frameSync = new FrameSync(world, this, this.#lifetime.signal)
+    this.files = new Files(this, platform, address, this.#lifetime.signal, this.#whileOpen.signal)
+    this.frameSync = new FrameSync(world, this, this.#whileOpen.signal)
     this.connection = new Connection(platform, address, {
-      beforeRequest: () => (options.user ? this.persistence.open(String(options.user)) : undefined),
-      getToken: () => options.getToken(),
+      beforeRequest: () => (options.user ? this.#openStorage(String(options.user)) : undefined),
+      getToken: () => options.getToken(options.room),
       tokenInUrl: options.tokenInUrl,
       isSameSubject: (subject) => (subject === undefined ? !this.#tokenNamesUser : this.#isSameSubject(subject)),
       identify: (subject) => {
@@ -121,12 +132,14 @@ export class Client {
       onPart: () => this.stall.onProgress(),
       onMessage: (text) => this.tryRun(() => this.#receive(JSON.parse(text) as Message)),
       probe: () => this.#session?.probe(),
+      lastTransferAt: () => Math.max(...Array.from(openClients, ({ files }) => files.lastTransferAt)),
       onClose: (code, text) => {
         this.tryRun(() => this.#session?.onClose(code, text))
         this.#session = this.#readySession = undefined
         this.stall.onClose()
         this.pacer.reset()
         this.presence.clearOthers()
+        if (this.connection.state === 'joined' && isKick(code, text)) queueMicrotask(() => this.emit('kicked', { reason: text }))
       },
       onChange: () => {
         if (this.connection.reason === 'deleted') {
@@ -152,14 +165,19 @@ export class Client {
     )
     platform.watchTab((event) => this.#onTabEvent(event), this.#lifetime.signal)
     platform.watchClearing((prefix) => this.#onStorageCleared(prefix), this.#lifetime.signal)
+    platform.watchSealRequests?.((prefix) => this.persistence.onSealRequest(prefix), this.#lifetime.signal)
     clients.set(withoutProxy(store), this)
     openClients.add(this)
     this.update()
     this.connection.start()
   }
 
+  get reason(): Reason | undefined {
+    return this.isClosed ? 'left' : this.connection.reason
+  }
+
   get canSend(): boolean {
-    return this.connection.state === 'joined' && this.#sessionInfo?.canWrite !== false
+    return !this.isClosed && this.connection.state === 'joined' && this.#sessionInfo?.canWrite !== false
   }
 
   get storesEdits(): boolean {
@@ -179,7 +197,7 @@ export class Client {
       case 'hidden':
       case 'frozen':
         this.presence.setHidden(true)
-        this.tryRun(() => this.frameSync.runHiddenFrame())
+        if (!this.isClosed) this.tryRun(() => this.frameSync.runHiddenFrame())
         this.flush(true)
         if (event === 'frozen') this.connection.suspend()
         return this.#workWhileHidden()
@@ -188,7 +206,7 @@ export class Client {
         return this.#workWhileHidden()
       case 'shown':
         this.#hiddenCapture.clear()
-        this.persistence.setSuspended(false)
+        this.persistence.setSuspended(this.isClosed)
         this.presence.setHidden(false)
         this.tryRun(() => this.send())
         return this.connection.resume()
@@ -217,21 +235,28 @@ export class Client {
 
   /** Detaches from the store so that another client can use it, as when React runs an effect twice. */
   #release(): void {
+    this.leave()
     if (this.frameSync.worldWriter.shown.size > 0 && !this.frameSync.world.misuse())
       this.frameSync.run() // removes the presence of others
     else if (!this.frameSync.world.misuse()) this.frameSync.captureNow()
     this.frameSync.world.detach()
     this.#isDetached = true
-    this.#updateUnloadGuard()
+    this.#unloadGuard.update()
   }
 
   async #identify(subject: string): Promise<void> {
     const { user = subject } = this.persistence
     const { options } = this
-    const maySend = user === subject || (options.user && (!subject || options.anySubject))
+    const maySend = user === subject || (options.user && (!subject || (this.isClosed ? subject === this.#subject : options.anySubject)))
     if (!maySend) return this.connection.stop('other-user', `this page has the work of "${user}", and the token's subject is "${subject}"`)
     this.#subject = subject
-    return this.persistence.open(user)
+    return this.#openStorage(user)
+  }
+
+  /** A closed client of this board goes on until this one has its work, since this one may be closed at once. */
+  async #openStorage(user: string): Promise<void> {
+    await this.persistence.open(user)
+    if (!this.isClosed) displaceClosedClients(this)
   }
 
   /** A page that has had no subject yet takes that of its option `user`, or none. Without that option, it takes any. */
@@ -241,14 +266,15 @@ export class Client {
   }
 
   #onStorageCleared(prefix: string): void {
-    if (!keyPrefixOf(this.persistence.user ?? '').startsWith(prefix)) return
+    if (!isClearedBy(prefix, this.persistence.name)) return
     this.persistence.discard()
     void this.close()
+    this.update()
   }
 
   /** Sends and stores all edits now, without waiting for a frame. If the user `isLeaving`, that includes an input method's unfinished word. */
   flush(isLeaving = false): void {
-    this.tryRun(() => this.frameSync.captureNow(isLeaving))
+    if (!this.isClosed) this.tryRun(() => this.frameSync.captureNow(isLeaving))
     this.tryRun(() => this.#readySession?.flush(true))
     void this.persistence.saveWork()
     this.update()
@@ -257,7 +283,8 @@ export class Client {
   #receive(m: Message): void {
     const serverNamesUser = m.type === 'session' && !this.#tokenNamesUser
     if (serverNamesUser && this.connection.isRegainingAccess && !this.#isSameSubject(m.subject ?? '')) return this.connection.rejectToken()
-    if (m.type === 'event') this.#events.add(m.event)
+    if (m.type === 'session' && !m.canWrite && this.isClosed && this.#hasUnsentWork) return this.leave()
+    if (m.type === 'event' && !this.isClosed) this.#events.add(m.event)
     if (m.type === 'clientCount') this.pacer.sessions = m.count
     if (m.type === 'pace') this.pacer.setIntervals(m)
     if (m.type === 'session') this.#sessionInfo = m
@@ -304,13 +331,25 @@ export class Client {
 
   onRefused(refusals: Refusal[]): void {
     for (const refusal of refusals) {
-      this.frameSync.screen.onRefused(refusal)
+      this.screen.onRefused(refusal)
       this.emit('refused', refusal)
     }
   }
 
-  onConflict(...conflict: Parameters<Screen['onConflict']>): void {
-    this.frameSync.screen.onConflict(...conflict)
+  get screen(): Screen {
+    return this.frameSync.screen
+  }
+
+  onTakenIds(keys: string[]): void {
+    for (const key of keys) this.frameSync.displace(key)
+    if (this.isClosed) dropClaimed(this.frameSync.pending, keys)
+  }
+
+  /** Follows a sender of this page that has found some ids taken in this client's stored edits. */
+  followTakenIds(keys: string[]): void {
+    const own = [this.pending, this.frameSync.pending].flatMap((pending) => dropClaimed(pending, keys))
+    for (const key of new Set(own)) this.frameSync.displace(key)
+    this.update()
   }
 
   onNoConditions(problem: string): void {
@@ -348,6 +387,7 @@ export class Client {
 
   /** Runs after every change. It sends and stores what is due, and notifies the state's subscribers. */
   update(): void {
+    if (this.isClosed && !this.#goesOn) this.leave()
     this.tryRun(() => this.send())
     this.persistence.scheduleSave()
     this.tryRun(() => this.files.update())
@@ -358,41 +398,46 @@ export class Client {
       this.emit('state', state)
     }
     this.#raiseEvents()
-    this.#updateUnloadGuard()
+    this.#unloadGuard.update()
     for (const check of this.#waiters) check()
   }
 
-  /** Whether closing the page would lose work. A closed room has only the edits that the store's next client would send. */
-  get #wouldLoseWork(): boolean {
-    const { state, persistence } = this
-    if (!state.unsaved || state.persistent || this.#isDetached || persistence.isCleared) return false
-    return !this.isClosed || persistence.unstoredEdits.length > 0
+  /** Whether the room has yet to answer edits or uploads that this client sends. */
+  get #hasUnsentWork(): boolean {
+    return this.pending.edits.length > 0 || this.files.uploads.owned.length > 0
   }
 
-  /** Listens only while it must, because a listener keeps a page out of Firefox's back/forward cache. */
-  #updateUnloadGuard(): void {
-    if (!this.#wouldLoseWork) {
-      this.#unloadGuard?.abort()
-      this.#unloadGuard = undefined
-    } else if (!this.#unloadGuard) {
-      this.#unloadGuard = new AbortController()
-      this.persistence.platform.guardUnload?.(() => this.#wouldLoseWork, this.#unloadGuard.signal)
-    }
+  /** Whether that work would outlast the tab. */
+  get isWorkStored(): boolean {
+    return this.storesEdits && !this.files.outbox.hasUnwritten
+  }
+
+  /**
+   * Whether closing the page could lose work. A private window takes its storage along, and the page cannot tell that it is one. A client
+   * that has left has only the edits that the store's next client would send.
+   */
+  get #wouldLoseWork(): boolean {
+    const { state, persistence, connection } = this
+    if (!state.unsaved || persistence.isCleared) return false
+    if (this.#lifetime.signal.aborted) return !this.#isDetached && !state.persistent && persistence.unstoredEdits.length > 0
+    const isHeldUp = connection.state === 'offline' || connection.state === 'connecting' || this.stall.isStalled
+    return !state.persistent || isHeldUp
   }
 
   #currentState(): State {
-    const { state: link, reason, detail, progress } = this.connection
+    const { reason } = this
+    const { state: link, detail, progress } = this.isClosed ? closedLink : this.connection
     const { canWrite = true, role } = this.#sessionInfo ?? {}
     const { hasWaitingFiles, isLoaded: loaded } = this.frameSync
-    const unsaved = this.pending.edits.length > 0 || this.files.uploads.owned.length > 0 || hasWaitingFiles
+    const isOnlyInStore = hasWaitingFiles || this.persistence.lateEdits.length > 0
+    const unsaved = this.#hasUnsentWork || isOnlyInStore
     const failing = !!this.frameSync.failure || !!this.#exception || undefined
     let status: State['status'] = unsaved || failing ? 'saving' : 'saved'
     if (link !== 'joined') status = link
     else if (!this.#readySession) status = 'connecting'
     const isOpeningStorage = this.persistence.isAvailable === undefined && !this.persistence.isStalled && status === 'connecting'
-    const hasUnwritten = hasWaitingFiles || this.files.outbox.hasUnwritten || this.persistence.lateEdits.length > 0
-    const persistent = (this.storesEdits && !hasUnwritten) || (isOpeningStorage && !unsaved)
-    const stalled = this.stall.isStalled
+    const persistent = (this.isWorkStored && !isOnlyInStore) || (isOpeningStorage && !unsaved)
+    const stalled = this.stall.isStalled && !this.isClosed
     const sessions = link === 'joined' ? this.pacer.sessions : 0
     return {
       status,
@@ -418,13 +463,14 @@ export class Client {
 
   /** Listeners run after the module's own work, so they may call it, or throw. */
   emit<K extends keyof Events | 'state'>(type: K, event: (Events & { state: State })[K]): void {
+    if (type === 'refused' && this.isClosed && this.persistence.keepRefusal(event as Refusal)) return
     for (const entry of this.#listeners)
       if (entry.type === type) queueMicrotask(() => this.#listeners.has(entry) && entry.listener(event as never))
   }
 
   async saved(): Promise<void> {
     this.flush()
-    await this.files.conditions.until(() => !this.frameSync.hasWaitingFiles || this.connection.reason !== undefined)
+    await this.files.conditions.until(() => !this.frameSync.hasWaitingFiles || this.reason !== undefined)
     await this.persistence.adopt()
     await this.files.uploads.saved()
     this.tryRun(() => this.#readySession?.flush(true)) // the edits that have come meanwhile
@@ -436,7 +482,7 @@ export class Client {
         if (this.#exception) reject(this.#exception)
         else if (this.frameSync.failure) reject(new Error(`weft: ${this.frameSync.failure}`))
         else if (numbers && this.pending.edits.every((edit) => firstNumberOf(edit) > (numbers!.get(edit.tab) ?? 0))) resolve()
-        else if (this.connection.reason) reject(new Error(`weft: the room is closed: ${this.connection.reason}`))
+        else if (this.reason) reject(new Error(`weft: the room is closed: ${this.reason}`))
         else return
         this.#waiters.delete(check)
       }
@@ -446,17 +492,36 @@ export class Client {
   }
 
   get isClosed(): boolean {
-    return this.#lifetime.signal.aborted
+    return this.#whileOpen.signal.aborted
+  }
+
+  /** Whether a closed client has work for which it stays in the room. */
+  get #goesOn(): boolean {
+    const { persistence, connection } = this
+    const isAble = persistence.platform.isPage && persistence.user !== undefined && !connection.isStopped && !this.#exception
+    return !!isAble && !persistence.isCleared && (this.pending.edits.length > 0 || this.files.isBusy)
   }
 
   async close(): Promise<void> {
     if (this.isClosed) return
-    this.#lifetime.abort()
     this.#hiddenCapture.clear()
-    openClients.delete(this)
     this.flush(true)
-    this.connection.stop('left')
-    await this.persistence.close()
+    this.frameSync.pending = this.persistence.leave()
+    this.presence.leave()
+    // After a change of board, `getToken` may answer with the token of the new one.
+    this.connection.keepToken(this.options.room)
+    this.#whileOpen.abort()
     this.update()
+    limitClosedClients()
+    await (this.#left ?? this.persistence.release())
+  }
+
+  /** Ends a closed client. */
+  leave(): void {
+    if (this.#lifetime.signal.aborted) return
+    this.#lifetime.abort()
+    openClients.delete(this)
+    this.connection.stop('left')
+    this.#left = this.persistence.close().then(() => this.update())
   }
 }

@@ -13,12 +13,13 @@ const digestBytes = 8
 const absent: Fields = { _exists: false }
 
 /** Returns the values that the room must have. `patch` is the edit as it is sent, which may have further fields. */
-export function expectationsOf(pending: Pending, edit: Edit, patch: Patch): Patch | undefined {
+export function expectationsOf(pending: Pending, edit: Edit, patch: Patch, withClaims: boolean): Patch | undefined {
   const expected: Patch = {}
   for (const [key, entry] of Object.entries(patch)) {
     const fields = isEmpty(rulesOf(edit, key)) ? {} : expectedIn(pending, edit, key, entry)
     if (!isEmpty(fields)) expected[key] = fields
   }
+  for (const key of (withClaims && edit.claims) || []) expected[key] = absent
   return isEmpty(expected) ? undefined : expected
 }
 

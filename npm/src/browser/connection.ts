@@ -19,22 +19,32 @@ export interface ConnectionOwner extends TokenSource {
   onPart?(): void
   /** Sends a message that the server must answer. */
   probe(): void
+  /** Returns when a file of this page was last on its way, by `performance.now`. */
+  lastTransferAt?(): number
   onClose(code: number, text: string): void
   onChange(): void
 }
 
 /**
  * In milliseconds. A socket is probed after `probeAfter` without a message, and counts as dead if `probeTimeout` passes without one too.
+ * An answer may be queued behind the page's own files, which delays that by at most `maxTransferDelay`.
  */
 const durations = {
   probeAfter: 2000,
   probeTimeout: 3000,
+  maxTransferDelay: 25_000,
   pingInterval: 4000,
   joinTimeout: 10_000,
   restartWindow: 10_000,
   maxBackoff: 10_000,
 }
 const closeCodes = { dead: 0, policy: 1008, restart: 1012, refused: 4000 }
+
+/** How the server begins the reason for closing a socket over the page's token or messages. */
+const technicalReason = /^(token (expired|is too long)|(document|ephemeral)Patches|(document|presence) is full|(a|the) buffer delta)/
+
+/** Reports whether a joined socket was closed with a reason that is meant for the user. */
+export const isKick = (code: number, text: string): boolean => code === closeCodes.policy && !technicalReason.test(text)
 
 /** One attempt to connect, and the resulting connection. Its times are those of `performance.now`. */
 interface Attempt {
@@ -57,10 +67,21 @@ export function socketUrlOf(url: string, room: string, clientId: string): URL {
   return address
 }
 
+/** Returns the origin and the path of a server's address. They tell servers apart, whereas a query such as `?build=12` does not. */
+export function serverOf(url: string): string {
+  const { origin, pathname } = socketUrlOf(url, '', '')
+  return origin + pathname.replace(/\/+$/, '')
+}
+
+export const isServerUrl = (url: string): boolean => /^((ws|http)s?:\/)?\//.test(url)
+
 /** Throws if the options of a public function cannot lead to a connection. */
-export function validateAccess(caller: string, { url, getToken }: { url: string; getToken: unknown }): void {
+export function validateAccess(caller: string, access: { url: string; getToken: unknown; formerUrls?: string[] | undefined }): void {
+  const { url, getToken, formerUrls = [] } = access
   if (typeof getToken !== 'function') throw new TypeError(`weft: ${caller}() needs getToken, a function that returns a token`)
-  if (!/^((ws|http)s?:\/)?\//.test(url)) throw new TypeError(`weft: ${caller}() needs url, such as wss://canvas.example.com`)
+  if (!isServerUrl(url)) throw new TypeError(`weft: ${caller}() needs url, such as wss://canvas.example.com`)
+  if (!Array.isArray(formerUrls) || !formerUrls.every(isServerUrl))
+    throw new TypeError(`weft: the formerUrls of ${caller}() must be a list of addresses, such as ['wss://old.example.com']`)
 }
 
 export class Connection {
@@ -218,6 +239,11 @@ export class Connection {
     this.#timeoutFactor = 1
   }
 
+  /** Asks for no new token while the last one is valid, and takes none that names another room. */
+  keepToken(room: string): void {
+    this.#tokens.onlyRoom = room
+  }
+
   /** Gets a new token, and gives it to the session. A stopped connection gets one when it starts, unless it is regaining its access. */
   async renewToken(): Promise<void> {
     if (this.#accessRetry) await this.#regainAccess()
@@ -304,6 +330,9 @@ export class Connection {
       timeOut()
     })
     const timeOut = () => {
+      const now = performance.now()
+      const isBehindFiles = now - (this.owner.lastTransferAt?.() ?? -Infinity) < durations.probeTimeout
+      if (isBehindFiles && now - dueAt < durations.maxTransferDelay) return this.#timer.set(durations.probeAfter / 2, timeOut)
       this.#timeoutFactor = Math.min(this.#timeoutFactor * 2, 16)
       this.#onAttemptEnded(attempt, closeCodes.dead)
     }

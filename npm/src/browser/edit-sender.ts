@@ -6,15 +6,16 @@
 import { expectationsOf, meets, withDigests } from './conditions.js'
 import type { Connection } from './connection.js'
 import { dropMovesIntoDeletedFrames, keepPlace } from './editor/placement.js'
-import { entityOf, isEmpty, pick, sizeOf, splitPatch } from './patch.js'
+import { entityOf, equal, isEmpty, pick, sizeOf, splitPatch } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import { editIdOf, firstNumberOf, isInDoubt } from './pending.js'
 import type { Edit, Pending } from './pending.js'
 import type { Presence } from './presence.js'
-import { rebase, rebaseDeltas } from './rebase.js'
+import { fieldChangesOf, rebase, rebaseDeltas, refusalOf } from './rebase.js'
 import { explainRefusals, followRewrites, settleUnreceipted } from './refusals.js'
 import type { Reason } from './refusals.js'
 import type { Screen } from './screen.js'
+import { dropEntities, keyOfEach, refusalsOf, takenIdsIn } from './taken-ids.js'
 import { Timer } from './timers.js'
 import { Turns } from './turns.js'
 import type { Refusal } from './types.js'
@@ -42,7 +43,10 @@ export interface EditSenderOwner {
   onRefused(refusals: Refusal[]): void
   /** Called when the turn of a waiting edit has come. */
   onDue(): void
-  onConflict?: Screen['onConflict']
+  /** The user's screen, if there is one. */
+  readonly screen?: Screen
+  /** Called with a key of each new entity that has been dropped, because the room has another with its id. */
+  onTakenIds(keys: string[]): void
 }
 
 /** What the sender needs of its session. */
@@ -113,18 +117,34 @@ export class EditSender {
       flight.stale = stale
       // Another tab has sent an earlier form of it.
       if (receipt >= firstNumberOf(edit)) Object.assign(edit, { unreceipted: true, firstNumber: receipt + 1 })
+      if (this.link.live && !edit.unreceipted) this.#dropTakenIds(edit)
       if (this.link.live) this.#contradicted.push(...stale.filter((key) => meets(pending.confirmed.get(key), expected?.[key])))
     } else {
       this.#flights.delete(messageId)
       if (expected) this.#hasRefetched = false
       this.turns.onOwnWrite(applied ?? patches)
       if (this.link.live) pending.confirmed.apply(applied ?? patches, timestamp)
+      if (applied?.length === 0 && !refused) this.#onSentBefore(edit)
       pending.remove(edit)
       if (applied) followRewrites(pending, edit, applied)
       if (applied?.length !== 0) for (const other of this.#flights.values()) if (other.anchor === messageId) other.anchor = undefined
+      if (refused && applied?.length === 0)
+        for (const key in edit.patch) this.owner.screen?.onMerged(key, edit.bases?.[key], pending.confirmed.get(key))
       if (refused) this.owner.onRefused(explainRefusals(pending, edit, refused, applied, (key) => this.turns.awaitOwnPause(key)))
     }
     this.merge()
+  }
+
+  /** Another tab may have merged a sealed edit that the room had already. Unless the room shows otherwise, its removals may have lost. */
+  #onSentBefore(edit: Edit): void {
+    const { sealedEdits, confirmed } = this.owner.pending
+    if (!sealedEdits.includes(edit)) return
+    for (const change of Object.keys(edit.patch).flatMap((key) => fieldChangesOf(edit, key))) {
+      const { key, field, base, mine } = change
+      const last = sealedEdits.filter(({ patch }) => field in (patch[key] ?? {})).at(-1)
+      if (mine !== undefined && !equal(last?.patch[key]![field], confirmed.get(key)?.[field]))
+        this.owner.screen?.onConflict(refusalOf(change, 'conflict', ''), edit, { [field]: base }, {})
+    }
   }
 
   /** Merges the confirmed state into the pending edits. */
@@ -134,6 +154,8 @@ export class EditSender {
     if (this.#flights.size > 0 && [...this.#flights.values()].every(({ stale }) => stale)) this.#takeBackStale()
     for (const edit of pending.edits) {
       if (this.link.isErased(edit.madeAt)) continue // a refusal would quote erased content
+      // The entity may be the edit's own, if another tab has sent it since the last ack.
+      if (takenIdsIn(pending, edit).size > 0) edit.shared = true
       const before = { ...edit.patch }
       const bases = { ...edit.bases }
       const current = (key: string) => pending.tryView(key, edit)
@@ -143,13 +165,24 @@ export class EditSender {
       for (const refusal of refusals.filter(({ rule }) => rule === 'conflict')) {
         const { key, values } = refusal
         if (edit.fromEditor && values._exists === false) keepPlace(pending, edit, key)
-        this.owner.onConflict?.(refusal, edit, bases[key] ?? {}, current(key) ?? {})
+        pending.onLost(refusal, edit, bases[key] ?? {})
+        this.owner.screen?.onConflict(refusal, edit, bases[key] ?? {}, current(key) ?? {})
       }
       const changed = Object.keys(before).filter((key) => edit.patch[key] !== before[key])
-      if (changed.length > 0 && !isInDoubt(edit)) edit.merged = true
+      if (changed.length > 0 && !isInDoubt(edit)) edit.merges = (edit.merges ?? 0) + 1
+      for (const key of changed) this.owner.screen?.onMerged(key, bases[key], edit.bases?.[key])
       changed.forEach(pending.onChange)
       this.owner.onRefused(refusals)
     }
+  }
+
+  #dropTakenIds(edit: Edit): void {
+    const { pending } = this.owner
+    const ids = takenIdsIn(pending, edit)
+    if (ids.size === 0) return
+    const dropped = dropEntities(pending, ids, edit)
+    this.owner.onTakenIds(keyOfEach(dropped))
+    this.owner.onRefused(refusalsOf(pending, edit, dropped))
   }
 
   /** Makes the stale edits unsent again. They become one edit with those behind them, so that a sentence is merged as a whole. */
@@ -239,7 +272,7 @@ export class EditSender {
   #send(edit: Edit, patch: Patch): boolean {
     const { pending, presence, connection } = this.owner
     const messageId = editIdOf(edit)
-    const expected = expectationsOf(pending, edit, patch)
+    const expected = expectationsOf(pending, edit, patch, !!this.link.sessionInfo?.conditions && !edit.unreceipted)
     // Another tab's edit in between may have its receipt already, so the edit's own tab comes first.
     const flights = [...this.#flights.values()]
     const own = flights.filter(({ edit: { tab, piece } }) => tab === edit.tab && piece === edit.piece)

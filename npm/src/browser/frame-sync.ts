@@ -1,17 +1,19 @@
 // Syncs a store with its client once per animation frame: it captures the user's changes from the ECS world, writes the room's changes into
 // the world, and updates the undo history.
 import { WovenEditor } from './editor/index.js'
+import { Entities } from './entities.js'
 import type { Files } from './files/index.js'
 import { mutationOf, origins } from './internals.js'
 import type { StoreInternals, Mutation } from './internals.js'
 import type { Persistence } from './persistence.js'
 import type { Pacer } from './pacer.js'
-import { isEmpty, isSingleton, joinEntries, mapValues } from './patch.js'
+import { entityOf, isEmpty, isSingleton, joinEntries, mapValues } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Pending } from './pending.js'
 import { applyTo } from './presence.js'
 import type { Presence } from './presence.js'
 import { Screen } from './screen.js'
+import { takenId } from './taken-ids.js'
 import { WorldWriter } from './world-writer.js'
 import type { Events, Options, Refusal } from './types.js'
 
@@ -42,7 +44,12 @@ export class FrameSync {
   isLoaded = false
   readonly worldWriter: WorldWriter
   readonly screen: Screen
+  /** The edits that the store shows. Once the room is closed, they are no longer the client's. */
+  pending: Pending
   readonly #editor?: WovenEditor
+  readonly #entities: Entities
+  /** The ids of the user's entities that must leave the world, so that the room's entities with these ids can enter it. */
+  readonly #displaced = new Set<string>()
 
   constructor(
     readonly world: StoreInternals,
@@ -50,7 +57,9 @@ export class FrameSync {
     signal: AbortSignal,
   ) {
     const { options, pending } = owner
-    this.screen = new Screen(world, pending)
+    this.pending = pending
+    this.#entities = new Entities(world.defs, (key) => this.worldWriter.shown.has(key), this)
+    this.screen = new Screen(world, this)
     this.worldWriter = new WorldWriter(
       world,
       pending.schema,
@@ -68,7 +77,7 @@ export class FrameSync {
           referrersOf: (id) => this.worldWriter.referrersOf(id),
           redraw: pending.onChange,
           beforeShow: (key, data) => this.screen.beforeShow(key, data),
-          edit: (patch) => void pending.add(patch),
+          edit: (patch) => void this.pending.add(patch),
           onRefused: (refusal) => owner.onRefused([refusal]),
           capture: (isLeaving) => {
             if (signal.aborted) return
@@ -102,7 +111,7 @@ export class FrameSync {
   /** Imports the components that the store has already. They count as edits, unless they are its initial state or came `fromRoom`. */
   importWorld(fromRoom: boolean): void {
     const { state, initialState } = this.world
-    const { pending } = this.owner
+    const { pending } = this
     const earlyEdits: Patch = {}
     for (const [key, data] of Object.entries(state)) {
       applyTo(this.worldWriter.shown, key, data)
@@ -111,7 +120,24 @@ export class FrameSync {
     for (const [key, data] of Object.entries({ ...initialState, ...state })) {
       if (data._exists) this.#route(key, data, fromRoom || key in initialState || isSingleton(key) ? pending.placeholder : earlyEdits)
     }
-    if (!isEmpty(earlyEdits)) pending.add(earlyEdits)
+    const created = this.#entities.createdBy(earlyEdits, (key) => key in pending.placeholder)
+    const claims = created.flatMap((id) => this.#entities.claimsOf(id, earlyEdits, this.world.wasCut(id)))
+    if (!isEmpty(earlyEdits)) pending.add(earlyEdits, { claims })
+  }
+
+  /** Removes a new entity from the world in the next frame, because the room has another with its id. */
+  displace(key: string): void {
+    this.#displaced.add(entityOf(key))
+    this.#redraw(entityOf(key))
+    this.#reportTakenId(key)
+  }
+
+  #redraw(id: string): void {
+    for (const { name } of this.world.defs) if (this.pending.schema(`${id}/${name}`)) this.pending.onChange(`${id}/${name}`)
+  }
+
+  #reportTakenId(key: string): void {
+    this.owner.emit('error', { key, error: new Error(`weft: ${takenId}`) })
   }
 
   run(): void {
@@ -125,14 +151,17 @@ export class FrameSync {
     edits.push(...this.#capture()) // the selections that have just been ended
     // The history must have the user's changes before the room's texts are merged into its steps.
     if (edits.length > 0) this.world.pushToHistory(edits)
+    for (const id of this.#displaced) this.screen.forget(id)
     const wasFull = worldWriter.isFull
-    const drawn = worldWriter.draw((key) => owner.pending.edits.some((edit) => key in edit.patch))
+    const drawn = worldWriter.draw((key) => this.pending.edits.some((edit) => key in edit.patch))
     if (worldWriter.isFull && !wasFull) this.#reportFullWorld()
     this.#editor?.endFrame(worldWriter.written)
     // The history ends a step after some frames without a change by the user. It counts an empty change, but does not record it.
     const isBusy = edits.length > 0 || this.#editor?.continuesStep
     this.world.pushToHistory([mutationOf(drawn, origins.room), ...(isBusy ? [mutationOf({}, origins.world)] : [])])
-    if (!worldWriter.awaitsSlots) this.#onDrawn()
+    if (!worldWriter.awaitsSlots && this.#displaced.size === 0) this.#onDrawn()
+    for (const id of this.#displaced) this.#redraw(id)
+    this.#displaced.clear()
     if (changed || worldWriter.isFull !== wasFull) owner.update()
   }
 
@@ -166,7 +195,7 @@ export class FrameSync {
     }
     for (const key of this.world.followWorld()) {
       this.worldWriter.shown.set(key, { ...this.world.state[key] })
-      this.owner.pending.onChange(key)
+      this.pending.onChange(key)
     }
     return true
   }
@@ -185,12 +214,14 @@ export class FrameSync {
    */
   #addSettled(now: boolean): void {
     const settled = this.#editor?.takeSettled(now) ?? {}
-    if (this.owner.canSend && !isEmpty(settled)) this.owner.pending.add(settled)
+    if (this.owner.canSend && !isEmpty(settled)) this.pending.add(settled)
   }
 
   #view(key: string): Fields | undefined {
-    const { pending, presence, persistence } = this.owner
+    const { presence, persistence } = this.owner
+    const { pending } = this
     const { sync } = pending.schema(key)!.def
+    if (this.#displaced.has(entityOf(key))) return undefined
     if (sync === 'local') return persistence.local.get(key)
     if (sync === 'ephemeral') return this.#editor?.hides(key) ? undefined : presence.view(key)
     const data = pending.view(key)
@@ -200,7 +231,7 @@ export class FrameSync {
   }
 
   #viewOrShown(key: string): Fields | undefined {
-    const data = this.owner.pending.tryView(key)
+    const data = this.pending.tryView(key)
     return data === null ? this.worldWriter.shown.get(key) : data // the world writer reports the error
   }
 
@@ -208,6 +239,7 @@ export class FrameSync {
   #capture(isLeaving = false): Mutation[] {
     const edit = this.#editor?.beforeCapture(isLeaving) ?? {}
     const recorded: Mutation[] = []
+    const created = new Set<string>()
     let isUndo = false
     for (const mutation of this.world.pull()) {
       const patch = mapValues(mutation.patch, (entry, key) => this.screen.withWholeLists(key, entry))
@@ -216,13 +248,20 @@ export class FrameSync {
         isUndo = true
         continue
       }
+      for (const id of this.#entities.createdBy(patch)) created.add(id)
       const userChanges = this.#captureChanges(patch, edit)
       if (!isEmpty(userChanges) && mutation.syncBehavior === 'document') recorded.push({ ...mutation, patch: userChanges })
     }
+    for (const key of this.world.takeDuplicates()) this.#reportTakenId(key)
     const forRoom = this.#editor?.afterCapture(edit) ?? edit
-    this.owner.onRefused(this.screen.merge(forRoom, isUndo))
+    const cut = new Set([...created].filter(this.world.wasCut))
+    for (const key of [...cut].flatMap((id) => this.#entities.keyBesideFormer(id, forRoom) ?? [])) this.displace(key)
+    for (const id of this.#displaced) for (const key of this.#entities.keysOf(id)) delete forRoom[key]
+    this.owner.onRefused(this.screen.merge(forRoom, isUndo, created))
     if (!isEmpty(forRoom)) {
-      this.owner.pending.add(forRoom, isUndo ? this.screen.undoneIn(forRoom) : undefined)
+      const undone = isUndo ? this.screen.undoneIn(forRoom) : undefined
+      const claims = [...created].flatMap((id) => this.#entities.claimsOf(id, forRoom, cut.has(id)))
+      this.pending.add(forRoom, { undone, emptied: this.#entities.emptiedBy(forRoom), claims })
       this.owner.pacer.onEdit()
     }
     return recorded
@@ -232,7 +271,7 @@ export class FrameSync {
   #captureChanges(patch: Patch, edit: Patch): Patch {
     for (const [key, entry] of Object.entries(patch)) {
       applyTo(this.worldWriter.shown, key, entry)
-      this.owner.pending.onChange(key)
+      this.pending.onChange(key)
     }
     const { userChanges, derivedChanges } = this.#editor?.classify(patch) ?? { userChanges: patch, derivedChanges: {} }
     for (const [key, entry] of [...Object.entries(userChanges), ...Object.entries(derivedChanges)]) this.#route(key, entry, edit)
@@ -240,7 +279,7 @@ export class FrameSync {
   }
 
   #captureUndo(patch: Patch, edit: Patch): void {
-    const { pending } = this.owner
+    const { pending } = this
     for (const key in patch) pending.onChange(key) // the history takes its own patch for the new state
     this.owner.onRefused(this.screen.takeConflicts(patch))
     this.#editor?.onUndo(patch)
@@ -255,7 +294,8 @@ export class FrameSync {
    * `patch`.
    */
   #route(key: string, entry: Fields, patch: Patch): void {
-    const { pending, presence, persistence } = this.owner
+    const { presence, persistence } = this.owner
+    const { pending } = this
     const sync = pending.schema(key)?.def.sync
     if (!sync)
       this.owner.emit('error', { key, error: new Error('weft: this component cannot be synced; the id of an entity must have no "/"') })

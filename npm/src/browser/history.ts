@@ -1,4 +1,5 @@
-// The private parts of the undo history of canvas-store 2.0, and a workaround for the way in which it squashes steps.
+// The private parts of the undo history of canvas-store 2.0, and workarounds for the ways in which it ends and squashes steps.
+import { fieldGroupOf } from './editor/fields.js'
 import { joinEntries } from './patch.js'
 import type { Patch } from './patch.js'
 
@@ -40,7 +41,7 @@ function joinInOrder(patches: Patch[]): Patch {
  * Patches `squashToCheckpoint`. The store joins the inverses of several steps in the wrong order, so their undo would stop halfway. The
  * patch joins them itself, and gives the store a single step.
  */
-export function fixSquashing(history: History): void {
+function fixSquashing(history: History): void {
   const squash = history.squashToCheckpoint.bind(history)
   history.squashToCheckpoint = (id) => {
     history.commitPendingDelta()
@@ -51,4 +52,25 @@ export function fixSquashing(history: History): void {
     if (steps.length > 0) history.undoStack.push({ forward, inverse })
     return squash(id)
   }
+}
+
+/** Patches `commitPendingDelta`. The store drops the components that a step leaves unchanged, also if they are one value with a changed one. */
+function keepGroupsWhole(history: History): void {
+  const commit = history.commitPendingDelta.bind(history)
+  history.commitPendingDelta = () => {
+    const { pendingForward: forward, pendingInverse: inverse } = history
+    const entries = Object.entries(inverse)
+    commit()
+    const isInStep = ([key, name]: [string, string]) => inverse[key]?.[name] !== undefined
+    for (const [key, entry] of entries) {
+      if (key in inverse || !Object.keys(entry).some((name) => fieldGroupOf(key, name).some(isInStep))) continue
+      forward[key] = { ...entry }
+      inverse[key] = entry
+    }
+  }
+}
+
+export function fixHistory(history: History): void {
+  fixSquashing(history)
+  keepGroupsWhole(history)
 }

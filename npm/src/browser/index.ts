@@ -1,12 +1,12 @@
 // @weftsync/weft/browser: connects a CanvasStore to a room. Start reading at client.ts.
-import { keyPrefixOf } from './boards.js'
+import { clearingPrefixOf } from './boards.js'
 import { Client } from './client.js'
 import { assetProviderFor } from './editor/provider.js'
 import { createFilesApi } from './files/api.js'
 import { dropUnstoredEdits } from './persistence.js'
 import { announceClearing, browserPlatform } from './platform.js'
-import type { AssetProvider, FileAccess, Options, Room, SendOptions, UnsentWork } from './types.js'
-import { deleteStored, listUnsent, sendUnsent } from './unsent.js'
+import type { AssetProvider, BoardToClear, FileAccess, Options, Room, SendOptions, UnsentWork } from './types.js'
+import { deleteStored, listUnsent, scopeOf, sendUnsent, usersOf } from './unsent.js'
 import { provideRandomUUID } from './uuid.js'
 
 export { sanitizeState } from './editor/sanitize.js'
@@ -25,8 +25,8 @@ export function connect(store: object, options: Options): Room {
       return client.on('state', listener)
     },
     on(type, listener) {
-      if (!['refused', 'event', 'error'].includes(type))
-        throw new TypeError(`weft: there is no event "${type}"; the events are refused, event and error`)
+      if (!['refused', 'event', 'kicked', 'error'].includes(type))
+        throw new TypeError(`weft: there is no event "${type}"; the events are refused, event, kicked and error`)
       return client.on(type, listener)
     },
     saved: () => client.saved(),
@@ -48,7 +48,7 @@ export function createAssetProvider(access: FileAccess): AssetProvider {
 
 /** Lists the boards on which this browser holds a user's unsent edits or uploads, or those of all users, oldest first. */
 export function listUnsentWork(user?: string): Promise<UnsentWork[]> {
-  return listUnsent(browserPlatform(), user)
+  return listUnsent(browserPlatform(), user, true)
 }
 
 /** Sends a user's unsent edits and uploads on all boards without opening them, and returns the boards with unsent work or lost words. */
@@ -56,10 +56,18 @@ export function sendUnsentWork(options: SendOptions): Promise<UnsentWork[]> {
   return sendUnsent(browserPlatform(), options)
 }
 
-/** Deletes a user's boards, files and unsent work from this browser, or those of all users. It closes their rooms in all tabs, and rejects if the storage fails. */
-export async function clearStorage(user?: string): Promise<void> {
-  const prefix = user === undefined ? keyPrefixOf() : keyPrefixOf(user)
-  announceClearing(prefix)
-  dropUnstoredEdits(prefix)
-  await deleteStored(browserPlatform(), prefix)
+/**
+ * Deletes the boards, files and unsent work of a user from this browser, or those of all users, or one board. It closes their rooms in all
+ * tabs, and rejects if the storage fails.
+ */
+export async function clearStorage(what?: string | BoardToClear): Promise<void> {
+  const platform = browserPlatform()
+  const named = scopeOf(what)
+  const isEveryUsers = named.room !== undefined && named.user === undefined
+  for (const scope of isEveryUsers ? (await usersOf(platform, named.room!)).map((user) => ({ ...named, user })) : [named]) {
+    const prefix = clearingPrefixOf(scope)
+    announceClearing(prefix)
+    dropUnstoredEdits(prefix)
+    await deleteStored(platform, scope)
+  }
 }

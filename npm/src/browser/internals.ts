@@ -1,5 +1,7 @@
 // All that the module needs of the private parts of canvas-store 2.0 and of its ECS world.
-import { isKnownHistory, fixSquashing } from './history.js'
+import { isKnownHistory, fixHistory } from './history.js'
+import { CutIds, IdGuard } from './ids.js'
+import type { StringField, WorldEvent } from './ids.js'
 import { isSingleton, entityOf, componentNameOf } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Def } from './schema.js'
@@ -30,6 +32,7 @@ export interface EventLog {
 }
 
 interface Context extends EventLog {
+  components: Record<number, { fieldNames: string[]; buffer: Record<string, StringField> }>
   /** The entity pool. Its buffer has one header word, and then a set bit for each free slot. */
   pool: { getBuffer(): ArrayBufferLike; getSize(): number }
   entityBuffer: {
@@ -40,7 +43,7 @@ interface Context extends EventLog {
   }
   eventBuffer: EventLog['eventBuffer'] & {
     pushComponentRemoved(entity: number, id: number): void
-    readEvents: (from: number) => { events: { entityId: number }[] }
+    readEvents: (from: number) => { events: WorldEvent[] }
   }
 }
 
@@ -104,6 +107,18 @@ export const withoutProxy = (object: object): object => (object as { __v_raw?: o
 const worlds = new WeakMap<object, object>()
 /** The worlds that their stores have left for another. They are out of date. */
 const formerWorlds = new WeakSet<object>()
+/** By store. An entity stays excluded when its store is connected again. */
+const idGuards = new WeakMap<object, IdGuard>()
+
+/** By the event buffer of a world. */
+const cutIds = new WeakMap<object, CutIds>()
+
+function cutIdsOf({ eventBuffer, components }: Context): CutIds {
+  const world = withoutProxy(eventBuffer)
+  const idFields = () => Object.values(components).flatMap(({ fieldNames, buffer }) => (fieldNames.join() === 'id' ? buffer.id! : []))
+  if (!cutIds.has(world)) cutIds.set(world, new CutIds(idFields()))
+  return cutIds.get(world)!
+}
 
 function validateStore({ options, adapters, ecsAdapter, pendingInitialState }: Partial<Store>): string | undefined {
   if (options?.websocket || options?.persistence) return 'create the store without the options websocket and persistence'
@@ -143,20 +158,61 @@ export function internalsOf(canvasStore: object) {
     return ecs.ctx.entityBuffer.hasComponent(entity, component) ? { entity, def, component } : undefined
   }
 
-  /**
-   * Pulls the store's changes, but hides the events of removed entities from it. The store would mistake a late write to such an entity for
-   * a new entity, and bind its id to the freed slot.
-   */
-  function pullWithoutRemoved(): Mutation[] {
-    const { eventBuffer, entityBuffer } = ecs.ctx
+  const syncedDefsOf = (entity: number) =>
+    ecs.components.filter((def) => def.sync !== 'none' && ecs.ctx.entityBuffer.hasComponent(entity, def._getComponentId(ecs.ctx)))
+
+  /** Lets the store read these events in place of the world's while `read` runs. */
+  function withEvents<T>(events: WorldEvent[], read: () => T): T {
+    const { eventBuffer } = ecs.ctx
     const { readEvents } = eventBuffer
-    const isLive = (entity: number) => entity === singletonEntity || ecs.entityToStableId.has(entity) || entityBuffer.has(entity)
-    eventBuffer.readEvents = (from) => ({ events: readEvents.call(eventBuffer, from).events.filter(({ entityId }) => isLive(entityId)) })
+    eventBuffer.readEvents = () => ({ events })
     try {
-      return adapters.flatMap((adapter) => adapter.pull())
+      return read()
     } finally {
       eventBuffer.readEvents = readEvents
     }
+  }
+
+  /** Only the store can read an id. So a copy with empty bindings gets the events, with a type that makes it do nothing but bind them. */
+  function idsIn(events: WorldEvent[]): Map<number, string> {
+    const entityToStableId = new Map<number, string>()
+    if (events.length === 0) return entityToStableId
+    const copy = Object.assign(Object.create(withoutProxy(ecs)) as Adapter, { entityToStableId, stableIdToEntity: new Map() })
+    const untyped = events.map((event) => ({ ...event, eventType: 0 }))
+    withEvents(untyped, () => copy.pull())
+    return entityToStableId
+  }
+
+  const newIdGuard = () =>
+    new IdGuard(ecs, {
+      idsIn,
+      isAlive: (entity) => entity !== singletonEntity && ecs.ctx.entityBuffer.has(entity),
+      isEmpty: (entity) => syncedDefsOf(entity).length === 0,
+      isPresence: (entity) => syncedDefsOf(entity).every((def) => def.sync === 'ephemeral'),
+    })
+  if (!idGuards.has(withoutProxy(store))) idGuards.set(withoutProxy(store), newIdGuard())
+  const idGuard = () => idGuards.get(withoutProxy(store))!
+
+  // The store may have run frames without the module. Its state of a shared id must be that of the entity that keeps the id.
+  for (const id of isSecondWorld() ? [] : idGuard().unbindDuplicates()) {
+    for (const def of ecs.components.filter(({ name }) => `${id}/${name}` in ecs.prevState)) {
+      const found = find(id, def.name)
+      if (found) ecs.prevState[`${id}/${def.name}`] = ecs.translateRefsOutbound(def, def.snapshot(ecs.ctx, found.entity))
+      else delete ecs.prevState[`${id}/${def.name}`]
+    }
+  }
+
+  /**
+   * Pulls the store's changes, but hides the events of removed entities from it, and of those whose id is taken. The store would mistake
+   * a late write to a removed entity for a new entity, and bind its id to the freed slot.
+   */
+  function pullGuarded(): Mutation[] {
+    const { eventBuffer, entityBuffer } = ecs.ctx
+    const isLive = ({ entityId }: WorldEvent) =>
+      entityId === singletonEntity || ecs.entityToStableId.has(entityId) || entityBuffer.has(entityId)
+    return idGuard().pull(eventBuffer.readEvents(ecs.eventIndex).events, (events) =>
+      withEvents(events.filter(isLive), () => adapters.flatMap((adapter) => adapter.pull())),
+    )
   }
 
   return {
@@ -171,7 +227,7 @@ export function internalsOf(canvasStore: object) {
      */
     attach(frame: () => void, close: () => void): void {
       store.pendingInitialState = null
-      if (history) fixSquashing(history)
+      if (history) fixHistory(history)
       store.adapters = [
         {
           init: () => Promise.reject(new TypeError(`weft: ${misuses.initializedTwice}`)),
@@ -198,6 +254,7 @@ export function internalsOf(canvasStore: object) {
       bindWorld()
       if (!former) return []
       formerWorlds.add(former)
+      idGuards.set(withoutProxy(store), newIdGuard())
       ecs.eventIndex = 0
       ecs.initialized = false
       ecs.componentMap.clear()
@@ -209,10 +266,20 @@ export function internalsOf(canvasStore: object) {
     /** Returns the changes of the world and the undo history since the last call. */
     pull(): Mutation[] {
       if (!ecs.ctx) return []
-      const mutations = pullWithoutRemoved()
+      cutIdsOf(ecs.ctx)
+      const mutations = pullGuarded()
       ecs.push([])
       return mutations
     },
+
+    /** Returns a key for each entity that has been left out since the last call, because another entity has its id. */
+    takeDuplicates: (): string[] =>
+      idGuard()
+        .takeExcluded()
+        .map(([entity, id]) => `${id}/${syncedDefsOf(entity)[0]?.name ?? ''}`),
+
+    /** Reports whether the id of a new entity was cut. */
+    wasCut: (id: string): boolean => !!ecs.ctx && cutIdsOf(ecs.ctx).take(ecs.stableIdToEntity.get(id) ?? -1, id),
 
     pushToHistory: (mutations: Mutation[]): void => adapters.slice(1).forEach((adapter) => adapter.push(mutations)),
 
@@ -259,7 +326,11 @@ export function internalsOf(canvasStore: object) {
         ecs.prevState[key] = ecs.translateRefsOutbound(def, (def as WorldDef).snapshot(ecs.ctx, entity))
     },
 
-    addEntity: (id: string): void => push({ [`${id}/`]: { _exists: true } }),
+    addEntity(id: string): void {
+      const isNew = !ecs.stableIdToEntity.has(id)
+      push({ [`${id}/`]: { _exists: true } })
+      if (isNew && ecs.stableIdToEntity.has(id)) idGuard().onDrawn(ecs.stableIdToEntity.get(id)!)
+    },
 
     removeEntity(id: string): void {
       const entity = ecs.stableIdToEntity.get(id)

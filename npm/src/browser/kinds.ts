@@ -36,6 +36,8 @@ export interface Kind<T = unknown> {
   isDelta?: boolean
   /** Whether a change is a difference, so that no value shows whether the room has had it. */
   isRelative?: boolean
+  /** Whether a change that is made twice has the effect of one. */
+  isIdempotent?: boolean
   /** Whether any two changes conflict. */
   isGuarded?: boolean
   /** Whether people change it key by key, and take turns. */
@@ -44,7 +46,7 @@ export interface Kind<T = unknown> {
 
 const isString = (value: unknown) => typeof value === 'string'
 
-const conflictWith = <T>(theirs: T, problem: string, words?: string): Merged<T> => ({ value: theirs, conflict: { problem, words } })
+export const conflictWith = <T>(theirs: T, problem: string, words?: string): Merged<T> => ({ value: theirs, conflict: { problem, words } })
 
 const overflows = 'someone else has changed it too, and the field cannot hold both changes'
 
@@ -84,6 +86,7 @@ const set: Kind<unknown[]> = {
     const value = [...new Set([...kept, ...added])]
     return value.length > max ? conflictWith(theirs, overflows) : { value }
   },
+  isIdempotent: true,
 }
 
 const counter: Kind<number> = {

@@ -6,7 +6,7 @@ export class Locks {
   #closed = false
 
   /** On a platform without locks, every lock is free. */
-  constructor(readonly platform: Pick<Platform, 'lock'>) {}
+  constructor(readonly platform: Pick<Platform, 'lock' | 'requestSeal'>) {}
 
   /** Acquires a lock unless another tab has it, and reports whether this tab holds it. */
   async tryAcquire(name: string): Promise<boolean> {

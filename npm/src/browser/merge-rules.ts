@@ -1,7 +1,7 @@
 // Gives each field of the application's document its rule for merging, from the option `merge` and from the field's type.
 import { editorRules, isEditorComponent, isSentWhole } from './editor/fields.js'
 import type { FieldRule, MergeRules } from './kinds.js'
-import { componentNameOf, isEmpty, mapValues } from './patch.js'
+import { componentNameOf, isEmpty, mapValues, omit } from './patch.js'
 import type { Change } from './rebase.js'
 import type { Def, FieldDef } from './schema.js'
 import type { MergeKind, MergeOption } from './types.js'
@@ -77,6 +77,14 @@ export function mergeRulesOf(defs: Def[], option: MergeOption | undefined, hasEd
     if (!isEmpty(fields)) rules[def.name] = fields
   }
   return rules
+}
+
+/** Removes the rules of the fields that only the room writes. Their values are nobody's words, and must not hold up a deletion. */
+export function dropRules(rules: MergeRules = {}, names: string[] = []): void {
+  for (const [component, fields] of Object.entries(rules)) {
+    const dropped = Object.keys(fields).filter((field) => names.includes(`${component}.${field}`))
+    if (dropped.length > 0) rules[component] = omit(fields, ...dropped)
+  }
 }
 
 /**

@@ -1,6 +1,6 @@
 // The edits that the room has not acknowledged, in order, and the document that they give on top of the confirmed state.
-import type { Confirmed } from './confirmed.js'
-import { kindOf } from './kinds.js'
+import { Confirmed } from './confirmed.js'
+import { kindOf, usableValue } from './kinds.js'
 import type { MergeRules } from './kinds.js'
 import {
   applyEntry,
@@ -21,6 +21,7 @@ import { fieldChangesOf, rulesOf } from './rebase.js'
 import type { Change, FieldChange } from './rebase.js'
 import { migrate, migrateEntry, upgradeFor } from './schema.js'
 import type { Schema } from './schema.js'
+import type { Refusal } from './types.js'
 
 export interface Edit extends Change {
   /**
@@ -50,8 +51,8 @@ export interface Edit extends Change {
   sentAt?: number
   /** Whether another tab may have sent it without telling this one. */
   shared?: boolean
-  /** Whether other people's changes have been merged into it. */
-  merged?: boolean
+  /** How often other people's changes have been merged into it. */
+  merges?: number
   /** Whether the room may have applied it, or a part of it, without a receipt that covers it. */
   unreceipted?: boolean
 }
@@ -75,6 +76,9 @@ function buildsOn(edit: Edit, earlier: Edit): boolean {
   return Object.keys(edit.patch).every((key) => fieldChangesOf(edit, key).every(goesOn))
 }
 
+const hasRemovedWords = (edit: Edit, key: string) =>
+  fieldChangesOf(edit, key).some(({ rule, base, mine }) => mine !== undefined && kindOf(rule).hasRemoved?.(base, mine))
+
 /** Returns the base of a component's entry in an edit that a later change has joined. */
 function joinBases(first: Change, second: Change, key: string): Fields | undefined {
   const [firstEntry, firstBase, secondBase] = [first.patch[key], first.bases?.[key], second.bases?.[key]]
@@ -95,6 +99,23 @@ function join(edit: Edit, later: Change & Pick<Edit, 'versions'>): void {
     else delete bases[key]
   }
   edit.undone = [...(edit.undone ?? []).filter((key) => !(key in later.patch)), ...(later.undone ?? [])]
+  if (later.emptied?.length) edit.emptied = [...new Set([...(edit.emptied ?? []), ...later.emptied])]
+  if (edit.claims?.length) {
+    const isAdded = (key: string) => later.patch[key]!._exists && !(key in edit.patch)
+    const added = Object.keys(later.patch).filter(isAdded)
+    const created = new Set(added.length > 0 ? edit.claims.map(entityOf) : [])
+    edit.claims = [...edit.claims, ...added.filter((key) => created.has(entityOf(key)))]
+  }
+  if (later.claims?.length) {
+    const touched = new Set(Object.keys(edit.patch).map(entityOf)) // the user replaces these
+    edit.claims = [...(edit.claims ?? []), ...later.claims.filter((key) => !touched.has(entityOf(key)))]
+  }
+  if (later.blind?.length) edit.blind = [...new Set([...(edit.blind ?? []), ...later.blind])]
+  const deleted = pick(
+    edit.patch,
+    (key, entry) => later.patch[key]?._exists === false && !('_exists' in entry) && !later.undone?.includes(key),
+  )
+  if (!isEmpty(deleted) || later.discarded) edit.discarded = { ...edit.discarded, ...deleted, ...later.discarded }
   edit.bases = bases
   edit.patch = { ...edit.patch, ...mapValues(later.patch, (entry, key) => joinEntries(edit.patch[key], entry)) }
   edit.merge = { ...edit.merge, ...later.merge }
@@ -112,7 +133,7 @@ export class Pending {
   #lastNumber = 0
 
   constructor(
-    public tab: string,
+    readonly tab: string,
     readonly confirmed: Confirmed,
     readonly schema: Schema,
     readonly onChange: (key: string) => void,
@@ -120,6 +141,21 @@ export class Pending {
     /** The application's rules. A sender without the store has only those of each edit. */
     readonly merge?: MergeRules,
   ) {}
+
+  /** Returns a copy that no longer follows the room, and whose further edits are those of another tab. */
+  fork(tab: string): Pending {
+    const confirmed = Object.assign(new Confirmed(() => {}), {
+      components: new Map(this.confirmed.components),
+      timestamp: this.confirmed.timestamp,
+    })
+    const { placeholder, initialState } = this
+    const edits = this.edits.map((edit) => ({ ...edit, patch: { ...edit.patch } }))
+    return Object.assign(new Pending(tab, confirmed, this.schema, this.onChange, this.fromEditor, this.merge), {
+      edits,
+      placeholder,
+      initialState,
+    })
+  }
 
   /** Returns a component with the pending edits, up to `end` if that is given. It throws if the component cannot be migrated. */
   view(key: string, end?: Edit): Fields | undefined {
@@ -154,8 +190,11 @@ export class Pending {
    * Adds the changes of a frame, and returns their edit. They join the last edit if that is unsent, under a new number: another tab may
    * have sent its stored form. An undo or a redo has `undone`.
    */
-  add(patch: Patch, undone?: string[]): Edit {
-    const change = { patch, bases: {} as Patch, merge: this.#rulesFor(patch), versions: {} as Edit['versions'], undone }
+  add(patch: Patch, intent: Pick<Change, 'undone' | 'emptied' | 'claims'> = {}): Edit {
+    const { undone } = intent
+    const sealed = undone ? this.sealedEdits : []
+    const blind = Object.keys(patch).filter((key) => sealed.some((edit) => hasRemovedWords(edit, key)))
+    const change = { ...intent, patch, bases: {} as Patch, merge: this.#rulesFor(patch), versions: {} as Edit['versions'], blind }
     for (const [key, entry] of Object.entries(patch)) {
       const base = this.#baseOf(key, entry, undone !== undefined)
       if (base) change.bases[key] = base
@@ -176,6 +215,14 @@ export class Pending {
     return edit
   }
 
+  /** Records that a part of an edit has lost a conflict. Words that it has removed in vain are back, so no later edit may restore them. */
+  onLost({ key, field = '', values }: Refusal, edit: Edit, base: Fields): void {
+    const rule = rulesOf(edit, key)[field]
+    if (!rule || !(field in values) || !kindOf(rule).hasRemoved?.(usableValue(rule, base[field]), values[field])) return
+    for (const later of this.edits.slice(this.edits.indexOf(edit) + 1))
+      if (key in later.patch) later.blind = [...new Set([...(later.blind ?? []), key])]
+  }
+
   /** Joins the edits that the room surely lacks, as far as they are neighbors from one tab. */
   joinUnsent(): void {
     const edits: Edit[] = []
@@ -187,7 +234,7 @@ export class Pending {
         continue
       }
       const { number, time, sealed, initialState = last.initialState } = edit
-      const joined = { ...last, firstNumber: firstNumberOf(last), number, time, sealed, initialState, merged: last.merged ?? edit.merged }
+      const joined = { ...last, firstNumber: firstNumberOf(last), number, time, sealed, initialState, merges: last.merges ?? edit.merges }
       join(joined, edit)
       last.replaced = edit.replaced = true
       edits[edits.length - 1] = joined
@@ -195,7 +242,9 @@ export class Pending {
     this.edits = edits
   }
 
+  /** A deletion has all rules, since the words in any component of its entity hold it up. */
   #rulesFor(patch: Patch): MergeRules {
+    if (Object.values(patch).some(({ _exists }) => _exists === false)) return { ...this.merge }
     const names = new Set(Object.keys(patch).map(componentNameOf))
     return pick(this.merge ?? {}, (name) => names.has(name))
   }
@@ -219,6 +268,11 @@ export class Pending {
     const whole = { ...this.schema(key)?.def.default(), ...before, _exists: true }
     if (entry._exists === false) return whole
     return pick(whole, (name) => name in entry && (name in rules || (before && !entry._exists)))
+  }
+
+  /** The edits that no later change joins. */
+  get sealedEdits(): Edit[] {
+    return this.edits.slice(0, this.edits.map(({ sealed }) => sealed).lastIndexOf(true) + 1)
   }
 
   /** Makes later changes start a new edit, because another tab or sender may now send the existing ones. */
@@ -260,9 +314,11 @@ export class Pending {
 
   /** Replaces an edit that the room has not applied by its pieces. */
   split(edit: Edit, patches: Patch[]): void {
+    const claimsIn = (ids: Set<string>) => edit.claims?.filter((key) => ids.has(entityOf(key)))
     const pieces = patches.map((patch, i) => ({
       ...edit,
       patch,
+      claims: claimsIn(new Set(Object.keys(patch).map(entityOf))),
       piece: `${edit.piece ?? ''}-${i.toString(36)}`,
       sentAt: undefined,
     }))
@@ -271,6 +327,8 @@ export class Pending {
   }
 
   remove(edit: Edit): void {
+    const previous = this.edits[this.edits.indexOf(edit) - 1]
+    if (edit.sealed && previous?.tab === edit.tab) previous.sealed = true
     this.edits = this.edits.filter((other) => other !== edit)
     Object.keys(edit.patch).forEach(this.onChange)
   }

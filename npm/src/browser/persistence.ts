@@ -1,6 +1,7 @@
 // Opens the user's browser storage for a room, and schedules the writes to it. If the storage fails, the page keeps working, and retries
 // with a backoff.
-import { evict, maxStoredCopies, keyPrefixOf, evictableCopies } from './boards.js'
+import { deletionOf, evict, evictableCopies, isClearedBy, keyPrefixOf, maxStoredCopies, openBoard } from './boards.js'
+import type { BoardName } from './boards.js'
 import type { Disk } from './disk.js'
 import { trimCache } from './files/cache.js'
 import { Locks } from './locks.js'
@@ -48,7 +49,8 @@ export class Persistence {
   #readChain = Promise.resolve()
   #loaded = false
   #suspended = false
-  #isClosing = false
+  /** Once the application has closed the room, this has the store's further edits, which this client neither stores nor sends. */
+  #late?: Pending
   #closed = false
   #discarded = false
   /** Set once the edits from before `close` need no other client to send them. */
@@ -65,7 +67,7 @@ export class Persistence {
 
   constructor(
     readonly platform: Platform,
-    readonly room: string,
+    readonly board: { room: string; server: string; formerServers: string[] },
     readonly pending: Pending,
     readonly page: { isConnected(): boolean; canSend(): boolean; onRefused(refusals: Refusal[]): void; onChange(): void },
     /** By user, the store's previous `Persistence`, once it has stored what it could. All clients of a store share the map. */
@@ -73,6 +75,10 @@ export class Persistence {
   ) {
     this.#disk = this.#connect()
     void this.#catchFailure(this.#disk)
+  }
+
+  get name(): BoardName {
+    return { user: this.user ?? '', room: this.board.room, server: this.board.server }
   }
 
   #connect(): Promise<Disk> {
@@ -122,18 +128,31 @@ export class Persistence {
     this.user = user
     this.#readChain = this.predecessors.get(user)?.then(({ unstoredEdits }) => this.pending.adopt(unstoredEdits)) ?? this.#readChain
     return this.#enqueueRead(async () => {
-      await this.#attachDisk(await this.#disk, user)
+      await this.#attachDisk(await this.#disk)
       this.isAvailable ??= true
     })
   }
 
-  async #attachDisk(disk: Disk, user: string): Promise<void> {
+  /** Makes room for the board, and returns its prefix. The site's data may have been cleared since the last call. */
+  async #openBoard(disk: Disk): Promise<string> {
+    if (this.#quotaExceeded) await this.#freeSpace(disk)
+    const prefix = await openBoard(disk, this.name, this.board.formerServers, this.platform)
+    const isTaken = this.storage?.prefix === keyPrefixOf(this.name.user, this.name.room) && prefix !== this.storage.prefix
+    if (isTaken) throw new Error('weft: the room of another server has taken the place of this one in the storage')
+    return prefix
+  }
+
+  async #attachDisk(disk: Disk): Promise<void> {
+    if (this.#closed) return disk.close()
+    const prefix = await this.#openBoard(disk).catch((error: unknown) => {
+      disk.close()
+      throw error
+    })
     if (this.#closed) return disk.close()
     this.storage?.disk.close()
     this.storage?.resume(disk)
-    const storage = (this.storage ??= new Storage(new Locks(this.platform), disk, keyPrefixOf(user, this.room), this.pending))
+    const storage = (this.storage ??= new Storage(new Locks(this.platform), disk, prefix, this.pending))
     if (this.#suspended) await storage.setSuspended(true)
-    if (this.#quotaExceeded) await this.#freeSpace(storage)
     if (this.#loaded) return
     for (const [key, data] of await storage.load(() => !this.page.isConnected() && !this.pending.confirmed.timestamp)) {
       if (this.isAvailable === false && this.local.has(key)) continue // the user has changed it meanwhile
@@ -151,7 +170,7 @@ export class Persistence {
   async #resume(): Promise<void> {
     if (this.isAvailable !== false || this.user === undefined || this.#closed) return
     this.#retries++
-    await this.#attachDisk(await this.#connect(), this.user)
+    await this.#attachDisk(await this.#connect())
     await this.storage?.saveEdits(this.local.size > 0 ? this.local : undefined)
     await this.storage?.saveCopy()
     this.isAvailable = !this.#closed
@@ -162,14 +181,15 @@ export class Persistence {
    * Evicts the cached files, or else the older half of the other boards. If there are none, it evicts this board's document to free space
    * for its edits.
    */
-  async #freeSpace({ disk, prefix, copy }: Storage): Promise<void> {
+  async #freeSpace(disk: Disk): Promise<void> {
+    const { storage } = this
     if (await trimCache(disk, 0)) {
       this.#quotaExceeded = false
       return
     }
-    const evictable = await evictableCopies(disk, prefix)
-    copy.fitsQuota &&= evictable.length > 0 || this.#retries < 3
-    await evict(disk, copy.fitsQuota ? evictable.slice(0, Math.ceil(evictable.length / 2)) : [prefix])
+    const evictable = await evictableCopies(disk, storage?.prefix)
+    if (storage) storage.copy.fitsQuota &&= evictable.length > 0 || this.#retries < 3
+    await evict(disk, storage?.copy.fitsQuota === false ? [storage.prefix] : evictable.slice(0, Math.ceil(evictable.length / 2)))
     this.#quotaExceeded = false
   }
 
@@ -192,23 +212,33 @@ export class Persistence {
     if (!this.platform.lock) return this.#readChain
     this.#schedule(this.#timers.adoption, durations.adoptionInterval, () => this.adopt())
     return this.#enqueueRead(async () => {
-      if (!this.page.canSend() || this.isStalled) return
+      if (this.isStalled) return
+      if (this.#late) await this.#availableStorage?.noteSentEdits()
+      if (!this.page.canSend()) return
       await this.#availableStorage?.adopt()
       await this.#reportLostWords()
     })
   }
 
-  /** Reports the words that `sendUnsentWork` has kept. A page that is closing could not show them. */
+  /** Reports the refusals that were kept while the board was not open. */
   async #reportLostWords(): Promise<void> {
     await this.storage?.takeLostWords((refusals) => {
-      if (!this.#isClosing) this.page.onRefused(refusals)
-      return !this.#isClosing
+      if (!this.#late) this.page.onRefused(refusals)
+      return !this.#late
     })
+  }
+
+  /** Keeps a refusal until the board is open again, and reports whether it can. */
+  keepRefusal(refusal: Refusal): boolean {
+    const kept = this.#availableStorage?.saveLostWords([refusal], this.platform.id())
+    void this.#catchFailure(kept)
+    return kept !== undefined
   }
 
   /** Takes over the published client's unsent work. Its deltas need the room's document. */
   async #importPublishedWork(): Promise<void> {
-    const { pending, platform, room } = this
+    const { pending, platform } = this
+    const { room } = this.board
     const storage = this.#availableStorage
     if (!storage || !(await storage.locks.tryAcquire(`published/${room}`))) return
     const imported = platform.importPublishedWork(room, async (patch, madeAt) => {
@@ -223,9 +253,15 @@ export class Persistence {
 
   /** While a tab is suspended, other tabs may send its stored edits. */
   setSuspended(suspended: boolean): void {
+    if (suspended || this.#suspended) this.pending.seal()
     this.#suspended = suspended
-    if (suspended) this.pending.seal()
     void this.#catchFailure(this.storage?.setSuspended(suspended))
+  }
+
+  onSealRequest(prefix: string): void {
+    if (prefix !== this.storage?.prefix) return
+    this.pending.seal()
+    void this.saveWork()
   }
 
   editLocal(key: string, entry: Fields): void {
@@ -255,7 +291,7 @@ export class Persistence {
   /** Stores nothing more, and deletes the data that this tab has written while the user's storage was being cleared. */
   discard(): void {
     const storage = this.#stop()
-    void this.#catchFailure(storage?.disk.write([[storage.prefix]]))
+    void this.#catchFailure(storage?.disk.write(deletionOf(storage.prefix)))
     storage?.locks.close()
     storage?.disk.close()
     this.isAvailable = false
@@ -264,25 +300,44 @@ export class Persistence {
 
   /** Whether the user's work has been deleted on purpose, as at a logout. */
   get isCleared(): boolean {
-    const prefixes = [keyPrefixOf(), keyPrefixOf(this.user ?? '')]
-    return this.#discarded || prefixes.some((prefix) => (clearedAt.get(prefix) ?? 0) > this.#openedAt)
+    return this.#discarded || [...clearedAt].some(([prefix, count]) => count > this.#openedAt && isClearedBy(prefix, this.name))
   }
 
-  /** The edits that the store has made since `close`. */
+  /** The edits that the store has made since `leave`. */
   get lateEdits(): Edit[] {
-    return this.#isClosing ? this.pending.edits.filter(({ tab }) => tab === this.pending.tab) : []
+    return this.#late?.edits.filter(({ tab }) => tab === this.#late!.tab) ?? []
   }
 
   /** The edits that are lost unless the store's next client takes them. */
   get unstoredEdits(): Edit[] {
     if (this.isCleared) return []
-    return this.#editsAreSafe ? this.lateEdits : this.pending.edits
+    return this.#editsAreSafe ? this.lateEdits : [...this.pending.edits, ...this.lateEdits]
+  }
+
+  /** Records that the application has closed the room, and returns the pending edits on which its store goes on. */
+  leave(): Pending {
+    // Another tab may send the stored edits after the later ones, and the room skips a tab's edit once it has one with a higher number.
+    return (this.#late = this.pending.fork(this.platform.id()))
+  }
+
+  /** Stores the work of a closed room that goes on sending it. Any tab that opens the board may send it too. */
+  async release(): Promise<void> {
+    this.setSuspended(true)
+    await waitAtMost(durations.readTimeout, this.#whenOpen()?.then(() => this.#saveAll()) ?? this.#saveAll())
+  }
+
+  /** Waits for a storage that is being opened, or tries one again that has failed. */
+  #whenOpen(): Promise<void> | undefined {
+    if (this.isAvailable === undefined) return this.#readChain
+    return this.isAvailable ? undefined : this.#enqueueRead(() => this.#resume())
+  }
+
+  /** The empty write ends after all earlier writes. */
+  #saveAll(): Promise<unknown> {
+    return Promise.all([this.save(), this.#catchFailure(this.storage?.disk.write([]))])
   }
 
   async close(): Promise<void> {
-    this.#isClosing = true
-    // Another tab may send the stored edits after the later ones, and the room skips a tab's edit once it has one with a higher number.
-    this.pending.tab = this.platform.id()
     const closed = waitAtMost(durations.readTimeout, this.#closeStorage())
     if (this.user !== undefined)
       this.predecessors.set(
@@ -293,11 +348,12 @@ export class Persistence {
   }
 
   async #closeStorage(): Promise<void> {
-    if (this.isAvailable === undefined) await this.#readChain
-    else if (!this.isAvailable) await this.#enqueueRead(() => this.#resume())
-    const saved = this.save()
+    const opening = this.#whenOpen()
+    if (opening) await opening
+    this.pending.seal()
+    const saved = this.#saveAll()
     const storage = this.#stop()
-    await Promise.all([saved, this.#catchFailure(storage?.disk.write([]))]) // the empty write ends after all earlier writes
+    await saved
     if (storage && this.isAvailable !== false) this.#editsAreSafe = true
     storage?.locks.close()
     storage?.disk.close()

@@ -18,6 +18,8 @@ export interface Platform {
   request(request: HttpRequest): Promise<HttpResponse>
   /** Returns the text of a raw deflate stream. Without it, the server is not asked for parts of long messages. */
   inflate?(deflated: Blob): Promise<string>
+  /** Whether a closed room's unsent work goes on. In Node it would keep a program from ending. */
+  isPage?: boolean
   random(): number
   /** Returns a new id that nobody can guess. Later ids sort later. */
   id(): string
@@ -34,15 +36,28 @@ export interface Platform {
   guardUnload?(shouldAsk: () => boolean, signal: AbortSignal): void
   /** Reports that some tab is deleting the stored keys with a prefix. */
   watchClearing(onClear: (prefix: string) => void, signal: AbortSignal): void
+  /** Tells all tabs that their stored edits of the board with a prefix are about to be sent. */
+  requestSeal?: ((prefix: string) => void) | undefined
+  watchSealRequests?(onRequest: (prefix: string) => void, signal: AbortSignal): void
 }
 
 const packageName = '@weftsync/weft'
 
-export function announceClearing(prefix: string): void {
-  const channel = globalThis.BroadcastChannel && new BroadcastChannel(packageName)
+const channels = { clearing: packageName, seals: `${packageName}/seals` }
+
+function announce(name: string, prefix: string): void {
+  const channel = globalThis.BroadcastChannel && new BroadcastChannel(name)
   channel?.postMessage(prefix)
   channel?.close()
 }
+
+function listen(name: string, listener: (prefix: string) => void, signal: AbortSignal): void {
+  const channel = globalThis.BroadcastChannel && new BroadcastChannel(name)
+  channel?.addEventListener('message', ({ data }: MessageEvent<string>) => listener(data))
+  signal.addEventListener('abort', () => channel?.close())
+}
+
+export const announceClearing = (prefix: string): void => announce(channels.clearing, prefix)
 
 const lock: Platform['lock'] = (name) =>
   new Promise((resolve, reject) => {
@@ -109,6 +124,7 @@ export const browserPlatform = (): Platform => ({
   socket: (url, protocols) => new WebSocket(url, protocols),
   request,
   inflate: canInflate() ? inflate : undefined,
+  isPage: 'document' in globalThis || 'indexedDB' in globalThis,
   random: Math.random,
   id: () => [Date.now(), ...crypto.getRandomValues(new Uint32Array(2))].map((n) => n.toString(36)).join(''),
   disk: (onLost) => openDisk(packageName, 'rooms', true, onLost),
@@ -144,9 +160,7 @@ export const browserPlatform = (): Platform => ({
     globalThis.addEventListener?.('beforeunload', onBeforeUnload, { signal })
   },
 
-  watchClearing(onClear, signal) {
-    const channel = globalThis.BroadcastChannel && new BroadcastChannel(packageName)
-    channel?.addEventListener('message', ({ data }: MessageEvent<string>) => onClear(data))
-    signal.addEventListener('abort', () => channel?.close())
-  },
+  watchClearing: (onClear, signal) => listen(channels.clearing, onClear, signal),
+  requestSeal: (prefix) => announce(channels.seals, prefix),
+  watchSealRequests: (onRequest, signal) => listen(channels.seals, onRequest, signal),
 })

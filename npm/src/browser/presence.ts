@@ -19,6 +19,8 @@ export class Presence {
   /** The page's keys that are not published. */
   readonly #withdrawn = new Set<string>()
   #isHidden = false
+  /** It is set by `leave`, and is all that is sent from then on. */
+  #farewell?: Patch
   #unsent: Patch = {}
 
   constructor(
@@ -63,7 +65,15 @@ export class Presence {
     }
   }
 
+  /** Takes the page's presence out of a room in which its session stays, and shows nobody else's any more. */
+  leave(): void {
+    const published = [...this.#own.keys()].filter((key) => !this.#withdrawn.has(key))
+    this.clearOthers()
+    this.#farewell = Object.fromEntries([...published, ...Object.keys(this.#unsent)].map((key) => [key, deletion]))
+  }
+
   receive(patches: Patch[]): void {
+    if (this.#farewell) return
     for (const [key, entry] of patches.flatMap((patch) => Object.entries(patch))) {
       applyTo(this.#others, key, entry)
       const isTaken = this.#others.has(key) && this.#own.has(key)
@@ -75,14 +85,16 @@ export class Presence {
   }
 
   get unsent(): Unsent | undefined {
-    if (isEmpty(this.#unsent)) return undefined
-    return Object.values(this.#unsent).some((entry) => '_exists' in entry) ? 'edits' : 'presence'
+    const patch = this.#farewell ?? this.#unsent
+    if (isEmpty(patch)) return undefined
+    return Object.values(patch).some((entry) => '_exists' in entry) ? 'edits' : 'presence'
   }
 
   /** Returns the patches to send, if there are any. */
   takeUnsent(): Patch[] | undefined {
-    const patch = this.#unsent
+    const patch = this.#farewell ?? this.#unsent
     this.#unsent = {}
+    this.#farewell &&= {}
     return isEmpty(patch) ? undefined : [patch]
   }
 

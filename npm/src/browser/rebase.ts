@@ -1,6 +1,6 @@
 // The one step by which a change meets other people's: a three-way merge of each field that has a rule (kinds.ts). It serves the user's
 // changes to a screen that lags, the pending edits, and the steps of the undo history.
-import { kindOf, usableValue } from './kinds.js'
+import { conflictWith, kindOf, usableValue } from './kinds.js'
 import type { FieldRule, MergeRules } from './kinds.js'
 import { changedFields, componentNameOf, entityOf, equal, isEmpty, isSingleton, omit } from './patch.js'
 import type { Fields, Patch } from './patch.js'
@@ -18,6 +18,14 @@ export interface Change {
   merge?: MergeRules
   /** The keys whose deletion is an undo. If such a component must stay, the user's own words still go. */
   undone?: string[]
+  /** The keys in which it may take back the removals of an earlier edit. That edit is merged apart, so they may have lost. */
+  blind?: string[]
+  /** The entities that it leaves without a component, as far as its user has seen. */
+  emptied?: string[]
+  /** The keys that the room must lack, or else another entity has the id of one that the user has created. */
+  claims?: string[]
+  /** By key, the unsent entry that a deletion has replaced. If the component must stay, the user gets its words back. */
+  discarded?: Patch
 }
 
 /** The change of one field that has a rule. In a deletion, `mine` is undefined. */
@@ -59,6 +67,8 @@ export const valueIn = (data: Fields | undefined, { field, rule, base }: FieldCh
 
 export const hasUnseenWords = (data: Fields, change: FieldChange): boolean =>
   kindOf(change.rule).hasUnseenWords?.(change.base, valueIn(data, change)) ?? false
+
+const addsWords = ({ rule, base, mine }: FieldChange): boolean => kindOf(rule).hasUnseenWords?.(base, mine) ?? false
 
 export function setEntry({ patch }: Change, key: string, entry: Fields): void {
   if (isEmpty(entry)) delete patch[key]
@@ -115,6 +125,7 @@ export function keysByEntity(patch: Patch): KeysOfEntity {
 export function rebase(change: Change, current: Current): Refusal[] {
   const refusals: Refusal[] = []
   const keysOf = keysByEntity(change.patch)
+  for (const entity of change.emptied ?? []) refusals.push(...keepForAddedWords(change, keysOf(`${entity}/`), current))
   for (const key of Object.keys(change.patch)) {
     const changes = fieldChangesOf(change, key).filter(isConditional)
     const data = changes.length > 0 ? current(key) : null
@@ -130,6 +141,35 @@ export function rebase(change: Change, current: Current): Refusal[] {
   }
   rebaseDeltas(change, current)
   return refusals
+}
+
+/** Drops the deletions among an entity's keys, because of the words in one field. */
+function dropDeletion(change: Change, keys: string[], key: string, field: string): Refusal {
+  const deleted = keys.filter((other) => change.patch[other]?._exists === false)
+  const words = deleted.flatMap((other) => discardedWords(change, other)).join('\n')
+  for (const other of deleted) delete change.patch[other]
+  const problem = 'someone else has written in it, so it was not deleted'
+  return { key, field, rule: 'conflict', problem, values: { _exists: false }, words }
+}
+
+/** Drops the deletion of an entity to which someone else has added a component with words. */
+function keepForAddedWords(change: Change, keys: string[], current: Current): Refusal[] {
+  const deleted = keys.filter((key) => change.patch[key]?._exists === false && current(key))
+  if (deleted.length === 0) return []
+  for (const [name, rules] of Object.entries(change.merge ?? {})) {
+    const key = `${entityOf(deleted[0]!)}/${name}`
+    const data = !(key in change.patch) && current(key)
+    const hasWords = ([field, rule]: [string, FieldRule]) => data && hasUnseenWords(data, { key, field, rule, base: '', mine: undefined })
+    const [field] = Object.entries(rules).find(hasWords) ?? []
+    if (field) return [dropDeletion(change, deleted, key, field)]
+  }
+  return []
+}
+
+/** Returns the texts in which the user had typed unsent words before deleting their component. */
+function discardedWords(change: Change, key: string): string[] {
+  const discarded = fieldChangesOf(change, key).map((field) => ({ ...field, mine: change.discarded?.[key]?.[field.field] ?? field.base }))
+  return discarded.flatMap((field) => (addsWords(field) && typedWords(field)) || [])
 }
 
 /** Merges only the changes that travel as deltas. That is right even if the room may have the change already. */
@@ -148,14 +188,13 @@ export function rebaseEntry(change: Change, key: string, data: Fields, isUndo = 
 
   const written = changes.find((field) => hasUnseenWords(data, field))
   if (!written) return []
-  for (const other of keysOf(key)) if (change.patch[other]?._exists === false) delete change.patch[other]
+  const refusal = dropDeletion(change, keysOf(key), key, written.field)
   if (isUndo || change.undone?.includes(key)) {
     change.patch[key] = Object.fromEntries(changes.map(({ field, rule }) => [field, rule.blank]))
     replaceBase(change, key, Object.fromEntries(changes.map(({ field, base }) => [field, base])))
     rebaseEntry(change, key, data, true)
   }
-  const problem = 'someone else has written in it, so it was not deleted'
-  return [{ key, field: written.field, rule: 'conflict', problem, values: { _exists: false }, words: '' }]
+  return [refusal]
 }
 
 function mergeField(change: Change, fieldChange: FieldChange, data: Fields, isUndo: boolean): Refusal | undefined {
@@ -164,7 +203,10 @@ function mergeField(change: Change, fieldChange: FieldChange, data: Fields, isUn
   if (theirs === base) return undefined
   setBase(change, key, { [field]: theirs }) // also for an equal list, so that the next comparison is quick
   if (equal(theirs, base)) return undefined
-  const { value, conflict } = kindOf(rule).merge(base, mine, theirs, rule, isUndo)
+  const mayDouble = change.blind?.includes(key) && addsWords(fieldChange) && !equal(mine, theirs)
+  const { value, conflict } = mayDouble
+    ? conflictWith(theirs, 'someone else has changed the text that the undo builds on', typedWords(fieldChange))
+    : kindOf(rule).merge(base, mine, theirs, rule, isUndo)
   change.patch[key] = { ...change.patch[key], [field]: value }
   return conflict && refusalOf(fieldChange, 'conflict', conflict.problem, conflict.words)
 }

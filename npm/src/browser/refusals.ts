@@ -108,6 +108,7 @@ export function settleUnreceipted(pending: Pending, stale: Edit[]): Refusal[] {
   const unknown = stale.filter(({ unreceipted }) => unreceipted)
   const keys = [...new Set(unknown.flatMap(({ patch }) => Object.keys(patch)))]
   for (const edit of unknown) {
+    edit.claims = undefined // an entity with its id is taken for its own
     const keysOf = keysByEntity(edit.patch)
     for (const key of Object.keys(edit.patch))
       if (isCreation(edit, key) && fieldChangesOf(edit, key).length > 0)
@@ -128,7 +129,7 @@ export function settleUnreceipted(pending: Pending, stale: Edit[]): Refusal[] {
     const { isRelative } = kindOf(first.rule)
     const applied = run.map((change) => isUnknown(change) && equal(change.mine, theirs)).lastIndexOf(true)
     // A merge has made the room's value the base, even if that has the change.
-    const isUnapplied = equal(first.base, theirs) && !run.some(({ edit }) => edit.merged)
+    const isUnapplied = equal(first.base, theirs) && !run.some(({ edit }) => edit.merges)
     if (!isRelative && (applied >= 0 || isUnapplied)) {
       drop(pending, run.slice(0, applied + 1))
       continue

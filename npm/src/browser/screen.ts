@@ -17,16 +17,24 @@ const isConflictMark = (name: string) => name.startsWith(conflictMark)
 export class Screen {
   /** By key, the values on which the user's next change builds. */
   readonly #known = new Map<string, Fields>()
+  /** By key, the changes of other people that may not show, since the user has made the same. The history has yet to get them. */
+  readonly #crossed = new Map<string, [from: Fields, to: Fields][]>()
 
   constructor(
     readonly world: StoreInternals,
-    readonly pending: Pending,
+    readonly owner: { readonly pending: Pending },
   ) {}
+
+  get pending(): Pending {
+    return this.owner.pending
+  }
 
   /** Records a component that the user is about to see. Other people's changes to it are merged into the undo history. */
   beforeShow(key: string, data: Fields | undefined): void {
     const rules = rulesOf(this.pending, key)
     if (isEmpty(rules)) return
+    for (const [from, to] of this.#crossed.get(key) ?? []) this.#rebaseSteps(key, from, to)
+    this.#crossed.delete(key)
     if (!data && !isSingleton(key)) {
       // If it comes back with other people's changes, the steps that have it must get those.
       if (!this.world.steps().some((patch) => key in patch)) this.#known.delete(key)
@@ -36,15 +44,32 @@ export class Screen {
     const shown = mapValues(rules, (_, field) => data?.[field])
     this.#known.set(key, shown)
     if (!known || equal(known, shown)) return
-    for (const patch of this.world.steps()) {
-      if (!patch[key] || patch[key]._exists) continue
-      const isDeletion = patch[key]._exists === false && this.world.isRedo(patch)
-      const conflicts = rebaseEntry({ patch, bases: { [key]: known }, merge: this.pending.merge }, key, shown, !isDeletion)
-      for (const conflict of conflicts) patch[key] = { [conflictMark + conflict.field]: conflict, ...patch[key] }
-    }
+    this.#rebaseSteps(key, known, shown)
     // The store drops the open step if it ends with the values that its undo would restore.
     const open = this.world.stepEntry(key) ?? {}
     for (const field in shown) if (field in open) open[field] = shown[field]
+  }
+
+  #rebaseSteps(key: string, from: Fields, to: Fields): void {
+    for (const patch of this.world.steps()) {
+      if (!patch[key] || patch[key]._exists) continue
+      const isDeletion = patch[key]._exists === false && this.world.isRedo(patch)
+      const conflicts = rebaseEntry({ patch, bases: { [key]: from }, merge: this.pending.merge }, key, to, !isDeletion)
+      for (const conflict of conflicts) patch[key] = { [conflictMark + conflict.field]: conflict, ...patch[key] }
+    }
+  }
+
+  /** Records that the values under a change of the user have moved. An element that someone else has added too is not the user's to undo. */
+  onMerged(key: string, from: Fields = {}, to: Fields = {}): void {
+    const rules = rulesOf(this.pending, key)
+    const moved = pick(from, (name, value) => rules[name] && kindOf(rules[name]).isIdempotent && name in to && !equal(value, to[name]))
+    if (!isEmpty(moved)) this.#crossed.set(key, [...(this.#crossed.get(key) ?? []), [moved, pick(to, (name) => name in moved)]])
+  }
+
+  /** Takes an entity out of the history. */
+  forget(id: string): void {
+    this.world.endStep()
+    for (const patch of this.world.steps()) for (const key of Object.keys(patch)) if (entityOf(key) === id) delete patch[key]
   }
 
   /** Lets an undo bring a component back as the room had it last. Call it before the deletion reaches the confirmed state. */
@@ -127,7 +152,7 @@ export class Screen {
   }
 
   /** Merges the room's changes that the screen does not show yet into the user's, in place. It returns the parts that have lost. */
-  merge(patch: Patch, isUndo: boolean): Refusal[] {
+  merge(patch: Patch, isUndo: boolean, created: Set<string>): Refusal[] {
     const { pending } = this
     const bases: Patch = {}
     const change: Change = { patch, bases, merge: pending.merge, undone: isUndo ? this.undoneIn(patch) : [] }
@@ -139,7 +164,9 @@ export class Screen {
       if (!isUndo && fields.some(({ rule }) => kindOf(rule).isTyped)) pending.lastTyped = { key, at: performance.now() }
       if (!isUndo || !entry._exists) this.#follow(key, entry)
     }
-    const refusals = rebase({ ...change, bases: { ...bases } }, (key) => pending.tryView(key))
+    const merged = { ...change, bases: { ...bases } }
+    const refusals = rebase(merged, (key) => (created.has(entityOf(key)) ? null : pending.tryView(key)))
+    for (const key in bases) this.onMerged(key, bases[key], merged.bases[key])
     for (const refusal of refusals.filter(({ rule }) => rule === 'conflict'))
       this.onConflict(refusal, change, bases[refusal.key] ?? {}, pending.tryView(refusal.key) ?? {})
     return refusals

@@ -2,6 +2,7 @@
 // messages.
 import { EditSender } from './edit-sender.js'
 import type { Ack, EditSenderOwner } from './edit-sender.js'
+import { dropRules } from './merge-rules.js'
 import type { Intervals, Unsent } from './pacer.js'
 import { isEmpty, sizeOf, splitPatch } from './patch.js'
 import type { Patch } from './patch.js'
@@ -18,6 +19,8 @@ export interface SessionInfo {
   receiptsFrom?: number
   timed?: boolean
   conditions?: boolean
+  /** The fields that the room sets to the name of their entity's author, as COMPONENT.FIELD. */
+  authors?: string[]
 }
 
 export interface Message extends SessionInfo, Intervals, Ack {
@@ -122,6 +125,7 @@ export class Session {
         this.sessionInfo = m
         this.#awaitsConditions &&= !m.conditions
         this.#missed = []
+        for (const { merge } of [pending, ...pending.edits]) dropRules(merge, m.authors)
         return presence.resendAll() // the room has dropped the presence that the earlier rights did not allow
       case 'resync':
         this.live = false

@@ -1,7 +1,7 @@
-// One user's data of one room in the browser. The keys below USER/ROOM/ are:
+// One user's data of one room in the browser. The keys below the board's prefix (boards.ts) are:
 //
 //   edits/ID          a pending edit. It belongs to the tab that holds the lock named by its `tab`.
-//   lost/ID           words that the room has refused while the board was not open
+//   lost/ID           what the room has refused while the board was not open
 //   copy/head         the timestamp of the confirmed document, which all tabs share
 //   copy/parts/KEY    a component of that document
 //   used              the time at which that document was last opened or written
@@ -15,6 +15,7 @@ import { copyOf, isEmpty } from './patch.js'
 import type { Fields } from './patch.js'
 import { editIdOf } from './pending.js'
 import type { Edit, Pending } from './pending.js'
+import { sealedEdits } from './seals.js'
 import { upgradeEdits } from './stored-edits.js'
 import type { Refusal } from './types.js'
 
@@ -105,7 +106,7 @@ export class Storage {
       const tabs = new Set((await this.#editsOfOthers()).map(({ tab }) => tab))
       if (tabs.size === 0 || !(await this.locks.tryAcquire(this.prefix))) return
       for (const tab of tabs) if (!(await this.locks.tryAcquire(tab))) tabs.delete(tab)
-      const abandoned = tabs.size > 0 ? await this.#editsOfOthers() : [] // with the last writes of those tabs
+      const abandoned = tabs.size > 0 ? await this.#abandonedEdits() : []
       abandoned.sort((a, b) => a.number - b.number)
       for (const tab of tabs) {
         const edits = abandoned.filter((edit) => edit.tab === tab)
@@ -116,6 +117,12 @@ export class Storage {
     } finally {
       await this.#syncLocks()
     }
+  }
+
+  /** Returns the edits of other tabs with their last writes. Without locks, such a tab may be in use. */
+  #abandonedEdits(): Promise<Edit[]> {
+    const { platform } = this.locks
+    return platform.lock ? this.#editsOfOthers() : sealedEdits(platform, this.prefix, () => this.#editsOfOthers())
   }
 
   #adoptTab(tab: string, edits: Edit[]): void {
@@ -137,9 +144,14 @@ export class Storage {
     return edits.filter((edit) => edit.tab !== this.pending.tab && !this.#tabsOfNewerBuild.has(edit.tab) && !known.has(this.#keyOf(edit)))
   }
 
+  /** Notes which of this tab's edits another tab has sent, and takes over none. */
+  async noteSentEdits(): Promise<void> {
+    await this.#editsOfOthers()
+  }
+
   /** Keeps refused words for the next tab that has the board open. */
-  saveLostWords(refusals: Refusal[], tab = this.pending.tab): Promise<void> {
-    return this.disk.write([[`${this.prefix}lost/${tab}`, { time: Date.now(), refusals } satisfies LostWords]])
+  saveLostWords(refusals: Refusal[], id = this.pending.tab): Promise<void> {
+    return this.disk.write([[`${this.prefix}lost/${id}`, { time: Date.now(), refusals } satisfies LostWords]])
   }
 
   /** Offers the kept words to `report`, and deletes them if it returns true. */
@@ -180,7 +192,7 @@ export class Storage {
     for (const edit of this.#stored.keys()) if (edit.replaced || isUndone(edit)) this.#markObsolete(edit)
     for (const edit of this.pending.edits) {
       const old = this.#stored.get(edit)
-      if (old && (['number', 'sentAt', 'unreceipted', 'sealed'] as const).every((name) => old[name] === edit[name])) continue
+      if (old && (['number', 'sentAt', 'unreceipted', 'sealed', 'merges'] as const).every((name) => old[name] === edit[name])) continue
       this.#markObsolete(edit)
       this.#stored.set(edit, { ...edit })
       this.#obsolete.delete(this.#keyOf(edit))

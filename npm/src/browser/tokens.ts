@@ -31,7 +31,7 @@ const durations = {
   maxTimerDelay: 2 ** 30,
 }
 
-function claimsOf(token: string): { sub?: unknown; exp?: number; iat?: number } {
+function claimsOf(token: string): { sub?: unknown; roomId?: string | number; exp?: number; iat?: number } {
   try {
     const bytes = Uint8Array.from(atob(token.split('.')[1]!.replaceAll('-', '+').replaceAll('_', '/')), (letter) => letter.charCodeAt(0))
     return { ...(JSON.parse(new TextDecoder().decode(bytes)) as object) }
@@ -49,6 +49,8 @@ export interface CachedToken {
 }
 
 export class Tokens {
+  /** If it is set, a token is replaced only once it has expired or has been refused, and never by one that names another room. */
+  onlyRoom?: string
   #cached?: CachedToken
   /** Whether the user's rights may have changed since the token was fetched. */
   #stale = false
@@ -125,6 +127,7 @@ export class Tokens {
   }
 
   async #fetch(): Promise<void> {
+    if (this.onlyRoom && this.valid) return
     const request = ++this.#requests
     const preparation = this.source.beforeRequest?.()
     if (preparation) await preparation
@@ -134,7 +137,8 @@ export class Tokens {
     if (result === null) return this.owner.onDenied()
     const { token, expiresAt } = typeof result === 'object' ? result : { token: result }
     if (!token || typeof token !== 'string') throw new TypeError('it must return a token, { token } or null')
-    const { sub, exp = NaN, iat = NaN } = claimsOf(token)
+    const { sub, roomId = this.onlyRoom, exp = NaN, iat = NaN } = claimsOf(token)
+    if (this.onlyRoom && String(roomId) !== this.onlyRoom) return this.owner.onDenied()
     const subject = typeof sub === 'string' || typeof sub === 'number' ? String(sub) : undefined
     if (!this.owner.accepts(token, subject)) return
     if (subject !== undefined) await this.source.identify(subject)

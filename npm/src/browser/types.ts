@@ -20,9 +20,11 @@ export type MergeOption = Record<`${string}.${string}`, MergeKind>
 export interface Options {
   /** Where browsers reach Weft, such as `wss://canvas.example.com/?build=12`. */
   url: string
+  /** The addresses that this server had before it moved. What the browser has stored for them is sent to `url`. Work for any other server never is. */
+  formerUrls?: string[] | undefined
   room: string
-  /** Returns a fresh token. If it throws, the page is offline and asks again. If it returns null, the room closes, and the page still asks for a while. */
-  getToken: () => Token | null | Promise<Token | null>
+  /** Returns a fresh token for a room. If it throws, the page is offline and asks again. If it returns null, the room closes, and the page still asks for a while. */
+  getToken: (room: string) => Token | null | Promise<Token | null>
   /** The Woven Canvas editor. A store with that editor's components needs it, or `null` where there is none, as in a test or a worker. */
   editor?: object | null | undefined
   /** The subject that the tokens will have. With it, the user's board opens and is stored even if `getToken` fails. */
@@ -44,14 +46,22 @@ export interface Options {
   maxPhotoSide?: number | undefined
 }
 
-export interface SendOptions extends Pick<Options, 'url' | 'anySubject' | 'clientId' | 'tokenInUrl' | 'trees' | 'merge'> {
+export interface SendOptions extends Pick<
+  Options,
+  'url' | 'formerUrls' | 'getToken' | 'anySubject' | 'clientId' | 'tokenInUrl' | 'trees' | 'merge'
+> {
   user: string
-  /** Returns a token for one of the user's rooms. */
-  getToken: (room: string) => ReturnType<Options['getToken']>
   /** Gives up early. */
   signal?: AbortSignal | undefined
   /** Called for each part of the work that a room has refused. */
   onRefused?: ((refusal: Refusal, room: string) => void) | undefined
+}
+
+/** One board. Without `user`, it is that of every user in this browser, and without `url`, the room of that id on every server. */
+export interface BoardToClear {
+  user?: string
+  room: string
+  url?: string | undefined
 }
 
 export type FileAccess = Pick<Options, 'url' | 'room' | 'getToken' | 'user' | 'clientId' | 'maxPhotoSide'>
@@ -79,12 +89,16 @@ export interface UnsentWork {
   user: string
   /** It is empty if the browser's storage cannot be read, so that nobody knows which boards have work. */
   room: string
+  /** The origin and the path of the board's server. It is missing for work that release 0.10 or earlier has stored. */
+  server?: string
   /** The time of the last edit, in milliseconds since 1970. */
   editedAt: number
   /** Why the work could not be sent, in words. */
   problem?: string
-  /** The refusals with `words` that `sendUnsentWork` has met. The browser keeps them until the board is open, and raises them there as `refused`. */
+  /** The refusals with `words` from while the board was not open. The browser keeps them until the board is open, and raises them there as `refused`. */
   lostWords?: Refusal[]
+  /** From `listUnsentWork`, each text that the stored edits have changed, as plain text. Show them for copying if the board is gone. */
+  words?: string[]
 }
 
 export interface State {
@@ -107,7 +121,7 @@ export interface State {
   readonly stalled: boolean
   /** Whether edits or uploads wait for the room. */
   readonly unsaved: boolean
-  /** Whether such edits outlast the tab. It is false if IndexedDB is missing, has failed or does not answer, if the user is unknown, or while a file is not stored yet. If work is `unsaved` then, the browser asks before the page unloads. */
+  /** Whether such edits outlast the tab. It is false if IndexedDB is missing, has failed or does not answer, if the user is unknown, or while a file is not stored yet. The browser asks before the page unloads if work is `unsaved` then, or while the page is offline or stalled. */
   readonly persistent: boolean
   /** The sessions in the room, including this page's session; 0 without a connection. */
   readonly sessions: number
@@ -126,7 +140,7 @@ export interface Refusal {
   values: Record<string, unknown>
   /** For a conflict of a `counter`, what the user had added to it. */
   difference?: number
-  /** For a merged or guarded text, the user's words that the board does not have, as plain text. Show them for copying. It is empty if a deletion has lost a conflict. */
+  /** For a merged or guarded text, the user's words that the board does not have, as plain text. Show them for copying. It is empty if a deletion has lost a conflict, and the user had typed nothing before it. */
   words?: string
 }
 
@@ -135,6 +149,8 @@ export interface Events {
   refused: Refusal
   /** The backend has sent this JSON to the room. The world has the changes from before it, unless the page has had no frame for a second. */
   event: unknown
+  /** The page has been put out of the room, as by a moderator's kick or ban. It joins again if it may. Show the reason to the user. */
+  kicked: { reason: string }
   /** A component cannot be shown or synced. With `file`, a file keeps failing. Without a `key` or `file`, the error is the editor's or the module's. */
   error: { key: string; file?: string; error: unknown }
 }
@@ -155,6 +171,6 @@ export interface Room {
   disconnect: () => void
   /** Tries to connect now, even if the server has refused the page. */
   reconnect: () => void
-  /** Sends and stores the last edits, and leaves for good. Closing the store does that too. */
+  /** Closes the room for good, and stores its unsent work, which the page goes on sending. Closing the store does that too. */
   close: () => Promise<void>
 }

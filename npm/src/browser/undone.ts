@@ -1,6 +1,6 @@
 // Drops the changes that the user has made and then undone before they were sent, so that they overwrite nobody's work.
 import { fieldGroupOf } from './editor/fields.js'
-import { equal, omit, pick } from './patch.js'
+import { equal, isEmpty, omit, pick } from './patch.js'
 import type { Fields } from './patch.js'
 import { isInDoubt } from './pending.js'
 import type { Edit, Pending } from './pending.js'
@@ -15,22 +15,36 @@ function editsByKey(edits: Edit[]): Map<string, Edit[]> {
 
 /** None of the edits may be in flight. */
 export function dropUndoneChanges(pending: Pending, edits: Edit[]): void {
-  for (const [key, chain] of editsByKey(edits)) {
+  const chains = editsByKey(edits)
+  /** By key, the fields that end as they began. */
+  const reverted = new Map<string, string[]>()
+  for (const [key, chain] of chains) {
     const before = chain.map(({ patch }) => patch[key])
     const stored = pending.confirmed.get(key)
     const mayHaveDeleted = !stored && chain.some((edit) => isInDoubt(edit) && '_exists' in edit.patch[key]!)
-    if (!mayHaveDeleted) dropUndoneDeletions(key, chain)
-    dropUndoneUpdates(
-      key,
-      chain.filter(({ patch }) => key in patch),
-      stored,
-    )
+    if (!mayHaveDeleted) dropUndoneDeletions(pending, key, chain)
     if (chain.some(({ patch }, i) => patch[key] !== before[i])) pending.onChange(key)
+    const updates = chain.filter(({ patch }) => key in patch)
+    chains.set(key, updates)
+    reverted.set(key, revertedFields(key, updates, stored))
+  }
+  const lasts = ([key, name]: [string, string]) =>
+    !reverted.get(key)?.includes(name) && !!chains.get(key)?.some(({ patch }) => patch[key]?.[name] !== undefined)
+  for (const [key, chain] of chains) {
+    const undone = reverted.get(key)!.filter((name) => !chain[0]!.fromEditor || !fieldGroupOf(key, name).some(lasts))
+    if (undone.length === 0) continue
+    for (const edit of chain) setEntry(edit, key, omit(edit.patch[key]!, ...undone))
+    pending.onChange(key)
   }
 }
 
-/** Turns a deletion and its undo into an update. */
-function dropUndoneDeletions(key: string, chain: Edit[]): void {
+/** Reports whether another tab may send an edit without a later one. */
+function isSealedApart({ edits }: Pending, edit: Edit, later: Edit): boolean {
+  return edits.slice(edits.indexOf(edit), edits.indexOf(later)).some(({ sealed }) => sealed)
+}
+
+/** Turns a deletion and its undo into an update. If the deletion may arrive alone, both stay, and the undo gets the room's latest values. */
+function dropUndoneDeletions(pending: Pending, key: string, chain: Edit[]): void {
   let deleted: Fields | undefined
   let deletions: Edit[] = []
   for (const edit of chain) {
@@ -39,7 +53,19 @@ function dropUndoneDeletions(key: string, chain: Edit[]): void {
     if (base?._exists) deleted ??= base
     if (entry._exists === false) deletions.push(edit)
     if (!entry._exists) continue
-    if (deleted && base && '_exists' in base) {
+    const apart = deletions.find((deletion) => isSealedApart(pending, deletion, edit))
+    if (apart && deleted && base && '_exists' in base) {
+      const [seen, last] = [deleted, pending.tryView(key, apart) ?? {}]
+      const latest = pick(
+        last,
+        (name, value) => equal(entry[name], base[name]) && equal(base[name], seen[name]) && !equal(value, seen[name]),
+      )
+      if (!isEmpty(latest))
+        [edit.patch[key], edit.bases![key]] = [
+          { ...entry, ...latest },
+          { ...base, ...latest },
+        ]
+    } else if (deleted && base && '_exists' in base) {
       for (const deletion of deletions) delete deletion.patch[key]
       edit.patch[key] = omit(entry, '_exists', '_version')
       edit.bases![key] = omit(deleted, '_exists', '_version')
@@ -49,8 +75,8 @@ function dropUndoneDeletions(key: string, chain: Edit[]): void {
   }
 }
 
-function dropUndoneUpdates(key: string, chain: Edit[], stored?: Fields): void {
-  if (chain.length === 0 || chain.some(({ patch, bases }) => '_exists' in patch[key]! || !bases?.[key])) return
+function revertedFields(key: string, chain: Edit[], stored?: Fields): string[] {
+  if (chain.length === 0 || chain.some(({ patch, bases }) => '_exists' in patch[key]! || !bases?.[key])) return []
   const first = Object.assign({}, ...chain.map(({ patch, bases }) => pick(bases![key]!, (name) => name in patch[key]!)).reverse()) as Fields
   const last = Object.assign({}, ...chain.map(({ patch }) => patch[key])) as Fields
   const mayBeStored = (name: string) =>
@@ -60,8 +86,5 @@ function dropUndoneUpdates(key: string, chain: Edit[], stored?: Fields): void {
     const rule = rulesOf(chain[0]!, key)[name]
     return rule !== undefined && (chain.length > 1 || isInDoubt(chain[0]!)) && isConditional({ rule })
   }
-  const isReverted = (name: string) => !(name in last) || (equal(first[name], last[name]) && !mayBeStored(name) && !isMerged(name))
-  const groupOf = (name: string) => (chain[0]!.fromEditor ? fieldGroupOf(key, name) : [name])
-  const undone = Object.keys(last).filter((name) => groupOf(name).every(isReverted))
-  if (undone.length > 0) for (const edit of chain) setEntry(edit, key, omit(edit.patch[key]!, ...undone))
+  return Object.keys(last).filter((name) => equal(first[name], last[name]) && !mayBeStored(name) && !isMerged(name))
 }

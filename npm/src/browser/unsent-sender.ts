@@ -10,7 +10,8 @@ import { Connection, socketUrlOf } from './connection.js'
 import { Locks } from './locks.js'
 import type { MergeRules } from './kinds.js'
 import type { Change } from './rebase.js'
-import { componentNameOf } from './patch.js'
+import { openClients } from './open-clients.js'
+import { componentNameOf, equal } from './patch.js'
 import { Pending } from './pending.js'
 import type { Edit } from './pending.js'
 import type { Platform, TabEvent } from './platform.js'
@@ -55,7 +56,7 @@ export class UnsentWorkSender implements SessionOwner {
       () => {},
     )
     // A logout deletes the work of open tabs too, so their locks do not count.
-    this.#storage = new Storage(new Locks({}), disk, board.prefix, this.pending)
+    this.#storage = new Storage(new Locks({ requestSeal: platform.requestSeal }), disk, board.prefix, this.pending)
     this.connection = new Connection(platform, socketUrlOf(options.url, board.room, options.clientId || platform.id()), {
       getToken: () => options.getToken(board.room),
       tokenInUrl: options.tokenInUrl,
@@ -176,6 +177,11 @@ export class UnsentWorkSender implements SessionOwner {
       const parents = Object.keys(entry).filter((field) => isParent(name, field, this.options.trees))
       return migrates || parents.some((field) => findCycle(key, field, (other) => this.pending.view(other)))
     })
+  }
+
+  onTakenIds(keys: string[]): void {
+    const { user, room, server } = this.board
+    for (const client of openClients) if (equal(client.persistence.name, { user, room, server })) client.followTakenIds(keys)
   }
 
   onNoConditions(problem: string): void {

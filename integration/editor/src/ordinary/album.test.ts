@@ -1,10 +1,11 @@
 // A board with many photos, and the ways in which photos reach it. TestOrdinaryUse runs this, with files of at most 2 MiB.
 
 import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
 import { test } from 'node:test'
 import { eventually } from '../eventually'
 import { Proxy } from './proxy'
-import { startSite } from './site'
+import { plainHost, startSite } from './site'
 import type { Dropped, User } from './user'
 
 const failed = 'Failed to save image'
@@ -157,5 +158,85 @@ await test('an album', async (t) => {
     await ada.press('Control', 'z')
     await bob.visit('pruned')
     await bob.seesImages('109')
+  })
+
+  for (const [where, host, isSameTab] of [['on plain HTTP', plainHost, true], ['in another tab', '127.0.0.1', false]] as const) {
+    await t.test(`takes cut photos that have not loaded to another board ${where}`, async (t) => {
+      const [first, second] = ['cut', 'pasted'].map((name) => `${name}-${host}`)
+      const ids = ['a', 'b', 'c', 'd', 'e', 'f']
+      await site.createBoard(first)
+      for (const [n, id] of ids.entries()) await put(first, id, svg(110 + n))
+      await site.patch(first, Object.assign({}, ...ids.map((id, n) => image(id, 20 + n * 160))) as ReturnType<typeof image>)
+      const cutter = await site.open(t, 'cleo', { host })
+      const release = (await Proxy.before(t, cutter)).hold()
+      await cutter.visit(first)
+      await cutter.clickAway()
+      await cutter.press('Control', 'a')
+      await cutter.press('Control', 'x')
+      await cutter.seesImages()
+      await cutter.visit(`elsewhere-${host}`)
+      const paster = isSameTab ? cutter : await site.open(t, 'cleo', { profile: cutter.page.browserContext() })
+      await paster.visit(second)
+      await paster.clickAway()
+      await paster.press('Control', 'v')
+      await paster.seesImages(...ids.map(() => 'spinner'))
+      release()
+      await bob.visit(second)
+      for (const user of [paster, bob]) await user.seesImages(...ids.map((_, n) => String(110 + n)))
+      assert.deepEqual(await refusals(paster), [])
+    })
+  }
+
+  await t.test('supplies the photo of a board that was copied during its upload', async (t) => {
+    await ada.visit('original')
+    const release = (await Proxy.before(t, ada)).hold()
+    await ada.comeOnline().then(() => ada.says('saved'))
+    await ada.drop(116)
+    await bob.visit('original')
+    await bob.seesImages('spinner')
+    await site.api.copyRoom({ room: 'original', body: { to: 'duplicate' } })
+    release()
+    await bob.seesImages('116')
+    await bob.visit('duplicate')
+    await eventually(async () => assert.equal((await storedFiles('duplicate')).length, 1))
+    await ada.visit('duplicate')
+    for (const user of [ada, bob]) await user.seesImages('116')
+  })
+
+  await t.test('supplies no file by an id that can be guessed, and none of another server', async () => {
+    const [local, foreign] = [randomUUID(), randomUUID()]
+    const names = (room: string) => site.api.listFiles({ room }).then(({ items }) => items.map(({ id }) => id))
+    const store = (...ids: string[]) => ada.page.evaluate((ids) => Promise.all(ids.map((id) => window.board!.room.files.put(id, new Blob([id])))), ids)
+    await ada.page.evaluate((url) => window.app.show({ url, room: 'foreign', user: 'ada' }), bob.url)
+    await ada.says('saved')
+    await store(foreign)
+    await ada.visit('private')
+    await store('logo', local)
+    const waiting = (id: string) => ({ ...image(id, 100), [`${id}/asset`]: { _exists: true, identifier: id, uploadState: 'pending' } })
+    await site.createBoard('asking')
+    await site.patch('asking', { ...waiting('logo'), ...waiting(foreign) })
+    await ada.visit('asking')
+    await site.patch('asking', waiting(local))
+    await eventually(async () => assert.ok((await names('asking')).includes(local)))
+    await ada.says('saved')
+    assert.deepEqual(await names('asking'), [local])
+  })
+
+  await t.test('uploads a file again that was pruned while its image waited offline', async () => {
+    await site.createBoard('offline')
+    await put('offline', 'old', svg(117))
+    await site.patch('offline', image('old', 300))
+    await ada.visit('offline')
+    await ada.seesImages('117')
+    ada.line.cut()
+    await ada.drag([380, 260])
+    await ada.press('Control', 'c')
+    await ada.press('Control', 'v')
+    await ada.seesImages('117', '117')
+    await site.patch('offline', Object.fromEntries(Object.keys(image('old', 0)).map((key) => [key, { _exists: false }])))
+    await site.api.deleteFile({ room: 'offline', id: 'old' })
+    await ada.comeOnline().then(() => ada.says('saved'))
+    await bob.visit('offline')
+    await bob.seesImages('117')
   })
 })

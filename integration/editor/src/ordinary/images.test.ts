@@ -75,7 +75,30 @@ await test("a board's images", async (t) => {
     await bob.clickAway()
     await bob.press('Control', 'v')
     await ada.seesImages('102')
-    assert.equal((await site.api.listFiles({ room: 'target' })).items.length, 1)
+    await eventually(async () => assert.equal((await site.api.listFiles({ room: 'target' })).items.length, 1)) // Ada may show her own copy first
+  })
+
+  await t.test('and words reach a board that their user has left, also after an outage', async (t) => {
+    const proxy = await Proxy.before(t, ada)
+    await site.createBoard('departed', [{ type: 'note', id: 'note', x: 100, y: 100, width: 200 }])
+    await meet('departed')
+    const release = proxy.hold()
+    await ada.drop(106, [600, 300])
+    await ada.visit('entered')
+    release()
+    await bob.seesImages('106')
+
+    await ada.visit('departed')
+    ada.line.cut()
+    await ada.drop(107, [600, 500])
+    assert.ok(await ada.openText([200, 200]))
+    await ada.page.keyboard.type('see you')
+    await ada.visit('entered')
+    await ada.comeOnline()
+    await bob.seesImages('106', '107')
+    await eventually(async () => assert.match(String((await site.api.getDocument({ room: 'departed' })).state['note/text'].content), /see you/))
+    await eventually(async () => assert.deepEqual(await ada.page.evaluate(() => window.app.weft.listUnsentWork()), []))
+    await ada.sees()
   })
 
   await t.test('are sent before a logout, and leave nothing in the browser', async () => {

@@ -56,7 +56,8 @@ await test('the browser module keeps work', async (t) => {
     const ada = await site.open(t, 'ada')
     await moveOffline(ada, 'frozen')
     await (await ada.page.createCDPSession()).send('Page.setWebLifecycleState', { state: 'frozen' })
-    await (await site.open(t, 'ada', { profile: ada.page.browserContext() })).visit('frozen')
+    ada.line.isCut = false
+    await (await site.open(t, 'ada', { profile: ada.page.browserContext(), line: ada.line })).visit('frozen')
     await hasMove('frozen')
   })
 

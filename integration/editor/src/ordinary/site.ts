@@ -1,6 +1,7 @@
 // The app's backend and a browser, beside the cluster that TestOrdinaryUse has started.
 
 import assert from 'node:assert/strict'
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -19,6 +20,14 @@ const pageWith = (probe: () => void) => `<!doctype html><meta charset=utf-8><lin
 <output style="position:fixed"></output><script>(${String(probe)})()</script><script type=module src=/page.js></script>`
 
 const pages: Record<string, string> = { '/': pageWith(installProbe), '/own-frames': pageWith(installPassiveProbe), '/blank': '<!doctype html>' }
+
+/** The policy of the manual, for a Weft on loopback and with the page's inline script. */
+function manualPolicy(): string {
+  const manual = readFileSync(new URL('../../../../docs/woven-canvas.md', import.meta.url), 'utf8')
+  const policy = /default-src[^`]+/.exec(manual)![0].replaceAll('\n', ' ').replaceAll('s://weft.example.com', '://127.0.0.1:*')
+  return `${policy}; script-src 'self' 'sha256-${hash('sha256', `(${String(installProbe)})()`, 'base64')}'`
+}
+
 const defaultViewport = { width: 1000, height: 700 }
 
 export const api = createClient({ url: setup.api })
@@ -78,7 +87,7 @@ export async function startBackend(t: TestContext): Promise<number> {
     if (pathname === '/token') return response.end(mintToken({ secret: setup.secret, room, subject: user, role: user === 'student' ? user : undefined, canWrite: !user.startsWith('viewer'), ttlSeconds: 3600 }).token)
     const type = { '/page.js': 'javascript', '/page.css': 'css' }[pathname]
     const noWebFonts = "default-src 'self' 'unsafe-inline' 'unsafe-eval' data: blob: ws://127.0.0.1:* http://127.0.0.1:*"
-    response.writeHead(200, { 'Content-Type': `text/${type ?? 'html'}`, 'Content-Security-Policy': noWebFonts, 'Cache-Control': 'max-age=3600' })
+    response.writeHead(200, { 'Content-Type': `text/${type ?? 'html'}`, 'Content-Security-Policy': pathname === '/strict' ? manualPolicy() : noWebFonts, 'Cache-Control': 'max-age=3600' })
     response.end(type ? readFileSync(new URL(`.${pathname}`, import.meta.url)) : (pages[pathname] ?? pages['/']))
   })
   await once(backend.listen(0, '127.0.0.1'), 'listening')
@@ -103,13 +112,13 @@ export async function startSite(t: TestContext, browserName = 'chromium') {
     /** The browser's profile on the disk. The others are like private windows. */
     diskProfile: browser.defaultBrowserContext(),
 
-    /** Opens a tab until a test ends, by default in a browser profile of its own. */
-    async open(t: TestContext, name: string, { profile, host = '127.0.0.1' }: { profile?: BrowserContext; host?: string } = {}): Promise<User> {
-      const line = await Line.to(nextNode)
+    /** Opens a tab until a test ends, by default in a browser profile of its own. A line has its own address, so tabs share a board's storage only on one line. */
+    async open(t: TestContext, name: string, { profile, host = '127.0.0.1', line: shared }: { profile?: BrowserContext; host?: string; line?: Line } = {}): Promise<User> {
+      const line = shared ?? (await Line.to(nextNode))
       const context = profile ?? (await browser.createBrowserContext())
       // A tab in the background is not painted.
       const user = new User(name, await context.newPage({ type: 'window' }), line)
-      t.after(() => line.close())
+      if (!shared) t.after(() => line.close())
       if (!profile) t.after(() => browser.connected && context.close())
       await user.page.goto(`http://${host}:${backendPort}/${browserName === 'plain chromium' ? 'own-frames' : ''}`)
       return user

@@ -26,7 +26,10 @@ export class User {
     public name: string,
     readonly page: Page,
     readonly line: Line,
-  ) {}
+  ) {
+    // A page with unsaved work asks before it unloads offline.
+    page.on('dialog', (dialog) => void dialog.accept())
+  }
 
   get url(): string {
     return `ws://127.0.0.1:${this.line.port}`
@@ -105,7 +108,7 @@ export class User {
       }
       const dataTransfer = new DataTransfer()
       for (const file of files) {
-        const blob = await (typeof file === 'number' ? paint(file) : (await fetch(`data:${file.type};base64,${file.base64}`)).blob())
+        const blob = typeof file === 'number' ? await paint(file) : new Blob([Uint8Array.from(atob(file.base64), (byte) => byte.charCodeAt(0))], { type: file.type })
         dataTransfer.items.add(new File([blob], 'photo', { type: blob.type }))
       }
       document.querySelector('.wov-image-drop-zone')!.dispatchEvent(new DragEvent('drop', { dataTransfer, clientX, clientY, bubbles: true, cancelable: true }))

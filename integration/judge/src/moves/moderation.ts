@@ -8,13 +8,14 @@ import { token } from '../site/site'
 import type { Story } from '../story'
 import { json } from '../view'
 import { move } from './move'
+import { store } from './storing'
 
-/** Makes a backend's call while all is at rest. One node stores the room before it answers. */
+/** Makes a backend's call while all is at rest. One node stores the room before it answers. Redis is made to, since the model takes no measure back. */
 async function moderate(story: Story, page: Page, call: () => Promise<void>): Promise<void> {
   need(!page.hidden, `the tab of ${page.name} is hidden`)
   await story.settle()
   await call()
-  if (story.mode.site !== 'cluster') story.oracle.timeline.stored()
+  await store(story)
 }
 
 async function give(story: Story, page: Page, grant: Grant): Promise<void> {

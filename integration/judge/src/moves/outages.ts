@@ -7,17 +7,7 @@ import type { Story } from '../story'
 import { equal, viewOf } from '../view'
 import { shutOut } from './barriers'
 import { move } from './move'
-
-function clusterOf({ site, mode }: Story, withArchive = false): ProcessSite {
-  need(site instanceof ProcessSite && mode.site === 'cluster' && (mode.archive || !withArchive), `that needs a cluster${withArchive ? ' with an archive' : ''}`)
-  return site
-}
-
-/** Makes the present the earliest moment that a crash may go back to. One node has just loaded it from its store. */
-async function store(story: Story): Promise<void> {
-  if (story.mode.site === 'cluster') await clusterOf(story).save()
-  story.oracle.timeline.stored()
-}
+import { clusterOf, store } from './storing'
 
 /** Plays an outage after which the pages are offline. `expect` tells the oracle of the losses; by default there are none. */
 async function interrupt(story: Story, fault: () => Promise<void>, expect = () => story.oracle.reopened(story.now, 'restart')): Promise<void> {

@@ -59,7 +59,7 @@ export const forge = move('a script of {page} claims to be {number} changes ahea
   // An earlier forged answer may have confirmed any of its components. The room then drops those entries, and judges the rest without them.
   const unconfirmed = filtered(updates, (_, key) => !story.forgedKeys.has(key))
   const remainders = Object.keys(updates).map((key) => ({ ...unconfirmed, [key]: updates[key] }))
-  need([patch, updates, ...remainders].every((either) => isEmpty(story.oracle.permitted(script, either))), 'the role must forbid all of the answer')
+  need([patch, updates, ...remainders].every((either) => [false, true].every((resent) => isEmpty(story.oracle.permitted(script, either, undefined, resent)))), 'the role must forbid all of the answer')
   for (const key in patch) story.forgedKeys.add(key)
   const claim = { type: 'reconnect', protocolVersion: 2, lastTimestamp: story.now.snapshot.timestamp + ahead }
   return run(story, script, claim, { type: 'patch', messageId: 'script-resync-1', documentPatches: [patch], ephemeralPatches: [{}] })

@@ -8,21 +8,30 @@ import type { Frame } from '../site/site'
 import { hasEntity, idOf, isMark, viewOf } from '../view'
 import type { Cause, Moment, Timeline } from './timeline'
 
-/** Which entities a page knows to be its user's. It must know all of them, unless it has had a role without a use for marks. */
+/** Which entities a page knows to be its user's. It must know all of them, unless it has been a reader. */
 export class Marks {
   readonly #spared = new Set<Client>()
   #sent: string[] = []
 
   /** Notes a client's rights, and the message that the room has just handled. */
   note(client: Client, { documentPatches = [] }: Partial<Frame> = {}): void {
-    const role = roles[client.role]
-    if (!client.writes || (role?.change !== 'own' && role?.delete !== 'own')) this.#spared.add(client)
+    if (!client.writes || !roles[client.role]) this.#spared.add(client)
     this.#sent = documentPatches.flatMap((patch) => Object.keys(patch).filter(isMark).map(idOf))
   }
 
   has(client: Client, id: string): boolean {
     return !this.#spared.has(client) || this.#sent.includes(id)
   }
+}
+
+/** Returns the name that a deleted remark had when a page deleted it, or null if a page has deleted a remark that had never existed. */
+export function signatureOf(key: string, { parent, snapshot, author }: Moment): string | null | undefined {
+  if (!parent || snapshot.state[key]?._exists !== false) return undefined
+  const before = parent.snapshot
+  if (before.state[key]?._exists === false && before.timestamps?.[key]?._exists === snapshot.timestamps?.[key]?._exists) return signatureOf(key, parent)
+  if (!author || author === backendClient) return undefined
+  if (!(key in before.state)) return null
+  return before.state[key]._exists === false ? signatureOf(key, parent) : ((before.state[key].author as string | undefined) ?? '')
 }
 
 /** Reports whether the room got an entity from a resync, and has not been restored or deleted since, which ends all recovery. */

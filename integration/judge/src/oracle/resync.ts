@@ -1,6 +1,6 @@
 // Which part of a returning page's copy counts under roles: the values that its role may write, whether or not the room has them.
-import { roles } from '../app'
-import { equal, filtered, idOf, isEmpty, isKnown, mapValues } from '../view'
+import { roles, scopeOf } from '../app'
+import { equal, filtered, idOf, isEmpty, isKnown, kindOf, mapValues } from '../view'
 import type { Fields, Patch } from '../view'
 import { componentOf, merged } from './model'
 import type { Component, Copy } from './model'
@@ -15,6 +15,11 @@ function entryFor(from: Component, to: Component, sent: Fields = {}): Fields {
   return isEmpty(changed) || !sent._version ? changed : { ...changed, _version: sent._version }
 }
 
+/** Returns a component with the author that the room gives it. */
+function signedAs(c: Component, entry: Fields = {}): Component {
+  return c.values && 'author' in entry ? { ...c, values: { ...c.values, author: entry.author } } : c
+}
+
 /** Returns a page's copy without the edits that its role could not make now. */
 export function withinRole(held: Copy, room: Copy, writer: Writer, permissions: Permissions, answer: Patch): Copy {
   const offered = filtered(held.components, (_, key) => isKnown(key))
@@ -23,7 +28,7 @@ export function withinRole(held: Copy, room: Copy, writer: Writer, permissions: 
   const permitted = permissions.permitted(writer, written)
   const components = mapValues(offered, (c, key) => {
     const counts = (name: string) => (name in (written[key] ?? {}) ? name in (permitted[key] ?? {}) : permissions.mayConfirm(writer, key, name))
-    if (!c!.values || !componentOf(room, key).values) return counts('_exists') ? c : undefined
+    if (!c!.values || !componentOf(room, key).values) return counts('_exists') ? signedAs(c!, permitted[key]) : undefined
     return { ...c, edits: mapValues(c!.edits, (edit, name) => (counts(name) ? edit : 0)) }
   })
   return { ...held, components }
@@ -35,7 +40,7 @@ export function withinRole(held: Copy, room: Copy, writer: Writer, permissions: 
  */
 function isProvisional(moment: Moment, key: string, field: string, held: Moment): boolean {
   const { parent, snapshot, kind, role = '' } = moment
-  const changesAll = roles[role]?.change === 'all'
+  const changesAll = scopeOf(roles[role], 'change', kindOf(key)) === 'all'
   if (!parent) return false
   if (parent.snapshot.timestamps?.[key]?.[field] !== snapshot.timestamps?.[key]?.[field]) return kind === 'resync' && !changesAll && !(key in parent.snapshot.state)
   const confirmed = changesAll && moment.held && moment.held.snapshot.timestamp > held.snapshot.timestamp

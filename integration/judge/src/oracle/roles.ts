@@ -1,7 +1,7 @@
 // Which part of a message its writer's role permits.
-import { roles } from '../app'
+import { roles, scopeOf } from '../app'
 import type { Role } from '../app'
-import { equal, idOf, isLink, kindOf } from '../view'
+import { equal, filtered, idOf, isEmpty, isLink, kindOf } from '../view'
 import type { Fields, Patch } from '../view'
 
 export interface Writer {
@@ -24,11 +24,20 @@ function beyondMoving(stored: Fields, data: Fields): string[] {
   return resets || (migrates && barred.length > 0) ? Object.keys(data) : barred
 }
 
+/** What a document alone does not tell. */
+export interface Past {
+  /** Returns the name that a remark had when a page deleted it, or null if it has never existed. */
+  signed?: (key: string) => string | null | undefined
+  /** Whether the patch is a part of the answer to a resync. */
+  resent?: boolean
+}
+
 /** Judges by a document, with its tombstones and authors. */
 export class Permissions {
   constructor(
     readonly state: Patch,
     readonly authors: Record<string, string> = {},
+    readonly past: Past = {},
   ) {}
 
   live(key: string): Fields | undefined {
@@ -56,22 +65,46 @@ export class Permissions {
     for (const id of new Set(Object.keys(patch).map(idOf))) {
       const own = this.#permittedOf(id, writer.name, role, Object.entries(patch).filter(([key]) => idOf(key) === id))
       if (!own) unborn.add(id)
-      for (const [key, data] of own ?? []) taken[key] = data
+      for (const [key, data] of own ?? []) {
+        const signed = this.#signed(key, data, writer.name)
+        if (!isEmpty(signed)) taken[key] = signed
+      }
     }
     return Object.fromEntries(Object.entries(taken).map(([key, data]) => [key, kindOf(key) === 'Pin' && unborn.has(data.to) ? { ...data, to: null } : data]))
+  }
+
+  /** Returns an entry with the true author of its remark. */
+  #signed(key: string, data: Fields, writer: string): Fields {
+    if (kindOf(key) !== 'Remark' || data._exists === false) return data
+    const id = idOf(key)
+    const stored = this.live(key)
+    const author = stored ? (stored.author ?? '') : (this.past.signed?.(key) ?? this.authors[id] ?? (this.#keysOf(id).length > 0 ? '' : writer))
+    return data._exists ? { ...data, author } : filtered(data, (value, name) => name !== 'author' || value === author)
+  }
+
+  /** Reports whether an entry is no new remark, or comes from its entity's author. */
+  #maySign([key, data]: [string, Fields], writer: string): boolean {
+    const id = idOf(key)
+    const hasExisted = key in this.state && this.past.signed?.(key) !== null
+    if (kindOf(key) !== 'Remark' || !data._exists || this.live(key) || hasExisted) return true
+    return id in this.authors || this.#keysOf(id).length > 0 ? this.authors[id] === writer : !this.past.resent || data.author === writer
   }
 
   /** Reports whether a writer may give a field another value, or delete a component that is missing. */
   mayConfirm(writer: Writer, key: string, field: string): boolean {
     const stored = this.live(key)
     const other = stored && !isLink(field) && isNumeric(stored[field]) ? 1 : 'another value'
-    const entry = stored ? { [field === '_exists' ? 'anything' : field]: other } : { _exists: false }
+    const entry = stored ? { [field === '_exists' || field === 'author' ? 'anything' : field]: other } : { _exists: false }
     return key in this.permitted(writer, { [key]: entry })
   }
 
   /** Is `permitted` for the entries of one entity. It returns nothing if they create the entity, and may not. */
   #permittedOf(id: string, name: string, role: Role, entries: [string, Fields][]): [string, Fields][] | undefined {
-    const reaches = (right: Role['change'], id: string) => right === 'all' || (right === 'own' && this.authors[id] === name)
+    const isOwn = (id: string) => this.authors[id] === name
+    const reaches = (right: 'change' | 'delete', key: string, id: string) => {
+      const scope = scopeOf(role, right, kindOf(key))
+      return scope === 'all' || (scope === 'own' && isOwn(id))
+    }
     const locked = (layer: unknown) => !role.unlock && this.#isLocked(layer)
     const covered = (id: string) => locked(id) || locked(this.live(`${id}/Place`)?.to)
     const listed = (key: string) => role.components?.includes(kindOf(key)) ?? true
@@ -79,23 +112,28 @@ export class Permissions {
 
     // A tombstone for what is gone already changes nothing, so it spoils no deletion.
     const removals = entries.filter(([, data]) => data._exists === false)
-    const mayRemove = ([key]: [string, Fields]) => reaches(role.delete, id) && listed(key) && !covered(id)
+    // The deletion of one's own whole entity takes the other components along, and its undo leaves them out, as does its resync.
+    const takesAlong = role.delete && isOwn(id)
+    const live = this.#keysOf(id).filter((key) => this.live(key))
+    const isWhole = live.every((key) => removals.some((entry) => entry[0] === key)) && (live.length === 0 || removals.some(([key]) => listed(key))) && !entries.some(([, data]) => data._exists)
+    const wasTakenAlong = ([key, data]: [string, Fields]) => live.length === 0 && data._exists && !listed(key) && ((takesAlong && key in this.state) || (this.past.resent && isOwn(id)))
+    const mayRemove = ([key]: [string, Fields]) => reaches('delete', key, id) && (listed(key) || (takesAlong && isWhole)) && !covered(id)
     const removed = id !== 'SINGLETON' && removals.every((entry) => !this.live(entry[0]) || mayRemove(entry)) ? removals.filter(mayRemove) : []
 
-    const writes = entries.filter(([, data]) => data._exists !== false)
+    const writes = entries.filter((entry) => entry[1]._exists !== false && !wasTakenAlong(entry))
     const additions = writes.filter(([key, data]) => data._exists && !this.live(key))
     if (id !== 'SINGLETON' && additions.length > 0 && !this.#lives(id)) {
-      const mayCreate = role.create && (this.#keysOf(id).length === 0 || this.authors[id] === name || role.change === 'all')
-      return mayCreate && additions.every((entry) => listed(entry[0]) && !entersLock(entry)) ? [...removed, ...writes] : undefined
+      const mayCreate = (key: string) => role.create && listed(key) && (this.#keysOf(id).length === 0 || isOwn(id) || reaches('change', key, id))
+      return additions.every((entry) => mayCreate(entry[0]) && !entersLock(entry) && this.#maySign(entry, name)) ? [...removed, ...writes] : undefined
     }
 
     const target = this.live(`${id}/Pin`)?.to
-    const follows = typeof target === 'string' && reaches(role.change, target) && !covered(target)
-    if (covered(id) || !(reaches(role.change, id) || follows)) return removed
-    const onlyMoves = !reaches(role.change, id)
+    const follows = (key: string) => typeof target === 'string' && reaches('change', key, target) && !covered(target)
+    if (covered(id)) return removed
     const changes = writes.flatMap(([key, data]): [string, Fields][] => {
       const stored = this.live(key)
-      if (onlyMoves && !stored) return []
+      const onlyMoves = !reaches('change', key, id)
+      if ((onlyMoves && !(stored && follows(key))) || !this.#maySign([key, data], name)) return []
       const barred = [...(entersLock([key, data]) ? ['to'] : []), ...(onlyMoves && stored ? beyondMoving(stored, data) : [])]
       // An update loses only the fields that run into a lock, or that do more than move another person's arrow.
       const fields = Object.entries(data).filter(([name]) => !barred.includes(name))

@@ -12,7 +12,7 @@ import type { Frame } from '../site/site'
 import type { Name } from '../table'
 import { describe, differences, equal, filtered, idOf, isEmpty, isMark, json, mapValues, valueIn, viewOf } from '../view'
 import type { Difference, Patch, View } from '../view'
-import { Marks, judgeAuthors } from './authors'
+import { Marks, judgeAuthors, signatureOf } from './authors'
 import type { Return, RoomFinding } from './findings'
 import { Model, componentOf, emptyCopy, lastEdit } from './model'
 import type { Copy } from './model'
@@ -62,9 +62,13 @@ export class RoomOracle {
   }
 
   /** Returns the part of a patch that a client may write. */
-  permitted(client: Pick<Client, 'name' | 'role' | 'writes'>, patch: Patch, { state, authors }: Pick<Snapshot, 'state' | 'authors'> = this.now.snapshot): Patch {
+  permitted(client: Pick<Client, 'name' | 'role' | 'writes'>, patch: Patch, { state, authors }: Pick<Snapshot, 'state' | 'authors'> = this.now.snapshot, resent = false): Patch {
     if (!client.writes) return {}
-    return this.backend.site.mode.roles ? new Permissions(state, authors).permitted(client, patch) : patch
+    return this.backend.site.mode.roles ? this.#permissions(state, authors, resent).permitted(client, patch) : patch
+  }
+
+  #permissions(state: Patch, authors: Snapshot['authors'], resent: boolean): Permissions {
+    return new Permissions(state, authors, { signed: (key) => signatureOf(key, this.now), resent })
   }
 
   /** Judges the room after a client's message. */
@@ -134,7 +138,7 @@ export class RoomOracle {
       return filtered(answer[key] ?? {}, (value, name) => name in data && !isBufferDelta(value) && (whole || name !== '_exists'))
     })
     const authors = { ...filtered(held?.snapshot.authors ?? {}, (name, id) => name === page.name && roles[page.role]?.create && this.marks.has(page, id) && !Object.keys(after.state).some((key) => idOf(key) === id)), ...after.authors }
-    const taken = this.#edit({}, this.permitted(page, filtered(repeated, (data) => !isEmpty(data)), { state, authors }), after)
+    const taken = this.#edit({}, this.permitted(page, filtered(repeated, (data) => !isEmpty(data)), { state, authors }, true), after)
     returned.refusedInAnswer = mapValues(repeated, (data, key) => filtered(data, (_, name) => !(name in (taken[key] ?? {}))))
     this.taken.push(answer)
     this.#judge(after, { kind: 'resync', author: page.name, held, role: page.role, refused: returned.refused }, page.route.node, { returned, answer })
@@ -145,7 +149,7 @@ export class RoomOracle {
     const { snapshot } = this.now
     if (!this.backend.site.mode.roles || !held) return this.model.fillIn(copy)
     this.model.room = yieldingTo(this.now, held, (id) => authors[id] === page.name && !snapshot.authors?.[id])
-    this.model.fillIn(page.role === 'teacher' ? copy : withinRole(copy, this.model.room, page, new Permissions(snapshot.state, authors), answer))
+    this.model.fillIn(withinRole(copy, this.model.room, page, this.#permissions(snapshot.state, authors, true), answer))
   }
 
   /** Judges the pages that have returned without an answer to a resync: they must hold nothing that the room has lost. */

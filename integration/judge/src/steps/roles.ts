@@ -8,7 +8,7 @@ import { frameTime } from '../story'
 import { filtered, idOf, isEmpty, kindOf } from '../view'
 import type { Author, Step, Steps } from './author'
 import { editOn } from './common'
-import { newEntity, newValues, wildPatch } from './values'
+import { creating, newEntity, newValues, wildPatch } from './values'
 
 const anyRole = ({ random }: Author) => random.pick([...Object.keys(roles), 'student', 'stranger'])!
 
@@ -34,6 +34,18 @@ const refit: Step = (author) => {
   const [page, some] = pageAndKey(author)
   const [key, fields] = author.random.pick(Object.entries(newEntity(author, page.view, false, idOf(some))))!
   return key in page.view ? author.play(pages.detach, page, key) : author.play(pages.add, page, { [key]: fields })
+}
+
+/** The backend adds a component to a commenter's new note, which the commenter then deletes. */
+const tally: Step = async (author) => {
+  const page = author.anyPage()!
+  const id = `e${author.serial()}`
+  await author.play(pages.renewToken, page, 'commenter')
+  await author.play(pages.add, page, { [`${id}/Note`]: newValues(author, page.view, `${id}/Note`) })
+  await author.play(backend.patch, creating(author, { [`${id}/Stroke`]: newValues(author, page.view, `${id}/Stroke`) }))
+  if (author.random.oneIn(3)) await author.play(pages.detach, page, `${id}/Stroke`)
+  await author.play(pages.remove, page, id)
+  if (author.random.oneIn(2)) await author.play(pages.undo, page)
 }
 
 /** Returns a step that sets all fields of some component of a kind. */
@@ -74,6 +86,8 @@ export const roleSteps: Steps = [
   [8, refit],
   [12, setting('Layer')],
   [12, setting('Place')],
+  [8, setting('Remark')],
+  [3, tally],
   [14, drag],
   [10, changeRole],
   [14, (author) => author.play(scripts.wild, author.anyPage(), wildPatch(author), anyRole(author))],

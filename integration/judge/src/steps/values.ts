@@ -33,6 +33,8 @@ function rightValues(author: Author, view: View, key: string, name: string): unk
       return ['', `/boards/${n}`, `https://example.com/?a=${n}&b=javascript:`]
     case 'tags':
       return [[], [`t${n}`], ['12345678', '', 'ü']]
+    case 'author':
+      return ['', 'Sam', 'Tess', `t${n}`]
     case 'done':
     case 'locked':
       return [true, false]
@@ -63,7 +65,7 @@ export function newEntity(author: Author, view: View, lax = false, id = `e${auth
   const { rules, roles } = author.story.mode
   const kinds = author.random.pick([
     ...(rules ? [['Frame'], ['Frame'], ['Frame'], ['Card'], ['Badge']] : []),
-    ...(roles ? [['Note'], ['Note', 'Place'], ['Note', 'Place'], ['Stroke', 'Place'], ['Pin', 'Note'], ['Pin', 'Place'], ['Layer']] : []),
+    ...(roles ? [['Note'], ['Note', 'Place'], ['Note', 'Place'], ['Stroke', 'Place'], ['Pin', 'Note'], ['Pin', 'Place'], ['Layer'], ['Remark'], ['Remark', 'Place']] : []),
     ...(rules || roles ? [] : [['Note'], ['Box'], ['Stroke'], ['Pin']]),
   ])!
   return Object.fromEntries(kinds.map((kind) => [`${id}/${kind}`, newValues(author, view, `${id}/${kind}`, undefined, lax)]))

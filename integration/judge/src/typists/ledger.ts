@@ -36,9 +36,6 @@ export class Ledger {
   #likes = 0
   /** The users who were told that it is unknown whether the room has some of those changes. */
   readonly #unsure = new Set<string>()
-
-  /** The users whose logout has sent the work of a tab that stayed open. browser-details.md says what they may lose: a change that takes that work back. */
-  readonly racedLogout = new Set<string>()
   /** By user, their changes of the counter. */
   readonly #differences = new Map<string, number[]>()
 
@@ -95,16 +92,13 @@ export class Ledger {
   checkEnd(state: Patch, tally?: string): void {
     this.checkNothingDoubled(state)
     const present = new Set(lettersIn(liveParts(state)))
-    for (const [letter, { typedBy, restoredBy, removedBy, everRemovedBy, returnedTo }] of this.#letters) {
+    for (const [letter, { typedBy, restoredBy, removedBy, returnedTo }] of this.#letters) {
       const isReturned = [typedBy, ...restoredBy].some(({ user }) => returnedTo.has(user))
-      const isRemoved = removedBy.size > 0 || [...everRemovedBy].some(({ user }) => this.racedLogout.has(user))
-      if (!present.has(letter) && !isRemoved && !isReturned)
+      if (!present.has(letter) && removedBy.size === 0 && !isReturned)
         throw new Failure('no letter is lost in silence', `${letter} of ${typedBy.name} is not in ${JSON.stringify(liveParts(state))}`)
     }
     const likes = tally ? state[tally].likes : 0
-    const isUnsure = ([user, differences]: [string, number[]]) =>
-      this.#unsure.has(user) || (this.racedLogout.has(user) && differences.some((d) => d > 0) && differences.some((d) => d < 0))
-    const unsure = [...this.#differences].filter(isUnsure).flatMap(([, differences]) => differences).reduce((sum, d) => sum + Math.abs(d), 0)
+    const unsure = [...this.#differences].filter(([user]) => this.#unsure.has(user)).flatMap(([, differences]) => differences).reduce((sum, d) => sum + Math.abs(d), 0)
     if (Math.abs(Number(likes) - this.#likes) > unsure) throw new Failure('a difference counts once', `the room has ${String(likes)} likes, not ${this.#likes}`)
   }
 }

@@ -17,6 +17,8 @@ type Action = (tab: Tab) => unknown
 export class Person {
   /** The first is the one in use. */
   tabs: Tab[] = []
+  /** The boards that the application has closed, which go on sending their work. */
+  readonly closed: Tab[] = []
   /** Settles when the `sendUnsentWork` that is under way has ended. */
   logout?: Promise<void>
   #nextAt = 0
@@ -44,6 +46,7 @@ export class Person {
     ['reconnects', 4, (tab) => tab.happen('online')],
     ['reloads', 3, (tab) => this.#reload(tab)],
     ['changes tabs', 4, (tab) => this.#changeTabs(tab)],
+    ['closes the board and opens it again', 2, (tab) => this.#reopen(tab)],
     ['sends the unsent work', 2, () => this.#logOut()],
   ]
 
@@ -67,9 +70,7 @@ export class Person {
   }
 
   #logOut(): Promise<void> {
-    const { browser, ledger, tabs } = this
-    if (tabs.some(({ client }) => client.state.unsaved)) ledger.racedLogout.add(browser.user)
-    return (this.logout ??= browser.sendUnsentWork().finally(() => (this.logout = undefined)))
+    return (this.logout ??= this.browser.sendUnsentWork().finally(() => (this.logout = undefined)))
   }
 
   #pickKey(tab: Tab, component: string): string | undefined {
@@ -171,6 +172,13 @@ export class Person {
     else this.trace?.('  after a crash')
     await promises()
     tab.end()
+    this.tabs[0] = await Tab.open(this.browser)
+  }
+
+  async #reopen(tab: Tab): Promise<void> {
+    this.closed.push(tab)
+    void tab.client.close()
+    await promises()
     this.tabs[0] = await Tab.open(this.browser)
   }
 

@@ -63,7 +63,7 @@ export class TypistsStory {
       await this.#settle()
       this.#check(await this.#document())
     } finally {
-      for (const tab of this.#tabs) tab.end()
+      for (const tab of [...this.#tabs, ...this.#people.flatMap(({ closed }) => closed)]) tab.end()
     }
   }
 
@@ -147,7 +147,7 @@ export class TypistsStory {
         if (clock.now > deadline) throw new Failure('pages get saved', JSON.stringify(this.#tabs.map(({ name, client }) => [name, client.state, client.pending.edits])))
       }
     }
-    const isSaved = () => this.#tabs.every(({ client }) => client.state.status === 'saved') && this.#people.every(({ logout }) => !logout)
+    const isSaved = () => this.#tabs.every(({ client }) => client.state.status === 'saved') && this.#people.every(({ logout, closed }) => !logout && closed.every(({ client }) => client.connection.isStopped))
     this.trace?.('everything comes to rest')
     for (const tab of this.#tabs) if (tab.isHidden) tab.happen('shown')
     await until(isSaved)

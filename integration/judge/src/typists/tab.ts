@@ -1,6 +1,7 @@
 // A user's browser, and its tabs with the real module.
 import { CanvasStore } from '@woven-ecs/canvas-store'
-import { Client, openClients } from '../../../../npm/src/browser/client'
+import { Client } from '../../../../npm/src/browser/client'
+import { openClients } from '../../../../npm/src/browser/open-clients'
 import type { Disk } from '../../../../npm/src/browser/disk'
 import { mapCaret } from '../../../../npm/src/browser/merge'
 import type { Platform, TabEvent } from '../../../../npm/src/browser/platform'
@@ -21,6 +22,7 @@ const url = 'ws://127.0.0.1/'
 export class Browser {
   readonly #disk = memoryDisk()
   readonly #locks = new Set<string>()
+  readonly #sealWatchers = new Set<(prefix: string) => void>()
   #ids = 0
 
   /** A page on plain HTTP has no locks. */
@@ -70,6 +72,12 @@ export class Browser {
         signal.addEventListener('abort', () => watchers.delete(onEvent))
       },
       watchClearing() {},
+      isPage: true,
+      requestSeal: (prefix) => void setTimeout(() => this.#sealWatchers.forEach((watcher) => watcher(prefix)), this.random.below(100)),
+      watchSealRequests: (onRequest, signal) => {
+        this.#sealWatchers.add(onRequest)
+        signal.addEventListener('abort', () => this.#sealWatchers.delete(onRequest))
+      },
     }
   }
 
@@ -160,6 +168,7 @@ export class Tab {
   /** Ends the page without a warning. */
   end(): void {
     this.#ended.abort()
+    this.client.connection.stop()
     void this.client.close()
   }
 }

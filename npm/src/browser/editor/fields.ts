@@ -1,6 +1,6 @@
 // The editor's fields that need more care than "the later value wins".
 import type { MergeRules } from '../kinds.js'
-import { componentNameOf } from '../patch.js'
+import { componentNameOf, entityOf } from '../patch.js'
 import type { Def } from '../schema.js'
 
 export const isEditorStore = (defs: Def[]): boolean => ['block', 'text', 'held'].every((name) => defs.some((def) => def.name === name))
@@ -45,16 +45,29 @@ export const placementFields = ['parentId', 'position']
 
 const channels = ['Red', 'Green', 'Blue', 'Alpha']
 
-/** By component, the fields that are one value. Two people's changes of their parts would mix into a value that nobody has chosen. */
-const fieldGroups = new Map([
-  ['block', [placementFields]],
-  ['color', [channels.map((channel) => channel.toLowerCase())]],
-  ['shape', ['stroke', 'fill'].map((part) => channels.map((channel) => part + channel))],
-])
+/** A component's name or key, and the name of one of its fields. */
+type FieldPath = [component: string, field: string]
 
-/** Returns the fields that change together with one, including that one. */
-export const fieldGroupOf = (key: string, field: string): string[] =>
-  fieldGroups.get(componentNameOf(key))?.find((group) => group.includes(field)) ?? [field]
+const pathsIn = (component: string, fields: string[]) => fields.map((field): FieldPath => [component, field])
+
+const shapeColor = (part: string) => channels.map((channel) => part + channel)
+
+/** The fields of an entity that are one value. Two people's changes of their parts would mix into a value that nobody has chosen. */
+const fieldGroups = [
+  pathsIn('block', placementFields),
+  pathsIn('color', ['red', 'green', 'blue', 'alpha']),
+  pathsIn('shape', shapeColor('stroke')),
+  pathsIn('shape', shapeColor('fill')),
+  // From Woven Canvas 2.1 on, the block of an image has the size of its cropped region.
+  [...pathsIn('block', ['size']), ...pathsIn('image', ['crop'])],
+]
+
+/** Returns the keys and the fields that change together with one field, including that one. The entity may lack some of them. */
+export function fieldGroupOf(key: string, field: string): FieldPath[] {
+  const own = componentNameOf(key)
+  const group = fieldGroups.find((paths) => paths.some(([component, name]) => name === field && component === own))
+  return group?.map(([component, name]) => [`${entityOf(key)}/${component}`, name]) ?? [[key, field]]
+}
 
 /** The editor locks the shapes that its user has selected with this component of presence. */
 export const isSelectionLock = (key: string): boolean => componentNameOf(key) === 'held'

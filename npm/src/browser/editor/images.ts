@@ -2,6 +2,7 @@
 // rooms and users, and waits for a socket that the module has replaced.
 import { FileError } from '../files/error.js'
 import type { Files } from '../files/index.js'
+import { predatesErasure } from '../files/outbox.js'
 import { preparePhoto } from '../files/photos.js'
 import { isFileId } from '../files/remote.js'
 import type { UploadHooks } from '../files/uploads.js'
@@ -56,7 +57,7 @@ export class Images implements UploadHooks {
     this.#spinners = new Spinners(host, files)
     files.uploads.hooks = this
     this.#patchManager()
-    for (const type of ['copy', 'cut']) element.addEventListener(type, () => this.#cacheSelected(), { signal: files.signal })
+    for (const type of ['copy', 'cut']) element.addEventListener(type, () => this.#cacheSelected(), { signal: files.whileOpen })
   }
 
   #patchManager(): void {
@@ -66,13 +67,15 @@ export class Images implements UploadHooks {
     manager.upload = (id, blob, metadata) => {
       this.#outcomes.delete(id)
       if (this.#keysOf(id).length === 0) this.#unplaced.add(id)
-      return uploads.put(id, this.#prepared(blob), this.#usesRoomFiles ? undefined : { ...metadata })
+      const stored = uploads.put(id, this.#prepared(blob), this.#usesRoomFiles ? undefined : { ...metadata })
+      // An upload outlasts the closing of its board, which the editor would log as a failure.
+      return stored.catch(() => (this.files.whileOpen.aborted && uploads.find(id) ? new Promise<void>(() => {}) : stored))
     }
     manager.getDisplayUrl = (id, size) =>
       uploads.find(id) || (this.#local && isFileId(id))
         ? downloads.url(id).catch(() => null)
         : original.getDisplayUrl.call(manager, id, size)
-    manager.hasPendingUpload = (id) => (!!uploads.find(id) && !this.#loader.isPending(id)) || original.hasPendingUpload.call(manager, id)
+    manager.hasPendingUpload = (id) => this.#showsUpload(id) || original.hasPendingUpload.call(manager, id)
     manager.isUploading = (id) => !!uploads.find(id) || original.isUploading.call(manager, id)
     manager.cancelUpload = (id) => {
       this.#cancel(id)
@@ -83,6 +86,12 @@ export class Images implements UploadHooks {
       uploads.sender.send()
       return original.resumePendingUploads.call(manager)
     }
+  }
+
+  /** Reports whether the editor can show an upload's own file, in place of a spinner. */
+  #showsUpload(id: string): boolean {
+    const upload = this.files.uploads.find(id)
+    return !!upload && !(upload.isCopy && !upload.blob) && !this.#loader.isPending(id)
   }
 
   #prepared(blob: Blob): Promise<Blob> {
@@ -112,6 +121,10 @@ export class Images implements UploadHooks {
     return assetKeysOf(this.files.owner.pending, id)
   }
 
+  #waitsFor(id: string): boolean {
+    return this.#keysOf(id).some((key) => isWaiting(this.host.view(key)!))
+  }
+
   /** Caches the files of the selected images on a copy or a cut. The board on which the user pastes reads them from the cache. */
   #cacheSelected(): void {
     const { world } = this.host
@@ -121,7 +134,20 @@ export class Images implements UploadHooks {
       .filter((id) => world.has(id, 'selected'))
     for (const id of selected.flatMap((id) => [id, ...contentsOf(id, this.host)])) {
       const file = world.state[`${id}/asset`]?.identifier
-      if (this.#usesRoomFiles && isFileId(file)) void this.files.downloads.ensureCached(file)
+      if (this.#usesRoomFiles && isFileId(file)) void this.files.copies.add(file)
+    }
+  }
+
+  /** Makes sure that the room has the files of the unsent images. A prune removes a file that no shape in the room names. */
+  onJoined(): void {
+    const { owner, uploads } = this.files
+    const { canWrite, erased } = owner.joinedSession!
+    if (!this.#usesRoomFiles || canWrite === false) return
+    for (const { patch } of owner.pending.edits.filter((edit) => !predatesErasure(edit, erased))) {
+      for (const key of Object.keys(patch).filter((key) => isAsset(key) && patch[key]!.identifier)) {
+        const { identifier: id, uploadState } = owner.pending.tryView(key) ?? {}
+        if (isFileId(id) && uploadState === 'complete' && !uploads.find(id)) uploads.copy(id)
+      }
     }
   }
 
@@ -223,6 +249,8 @@ export class Images implements UploadHooks {
   #stateInRoom(key: string, data: Fields): unknown {
     const { identifier: id, uploadState } = data
     if (!isFileId(id) || (isWaiting(data) && this.files.uploads.find(id))) return uploadState
+    // No upload may be on its way to this room, as after a copy of the board during one.
+    if (isWaiting(data) && !this.#outcomes.has(id)) void this.files.uploads.supply(id, () => this.#waitsFor(id))
     if (this.#spinners.isOverdue(key, data) || (isWaiting(data) && this.#outcomes.has(id))) return 'failed'
     if (uploadState === 'complete-local') return 'failed' // only one browser has it
     return uploadState === 'complete' ? this.#loader.stateOf(key, id) : uploadState

@@ -2,10 +2,11 @@
 // docs/reference/editor-faults.md lists the faults of the editor that this folder works around.
 import type { Files } from '../files/index.js'
 import { wordsOf } from '../merge.js'
-import { isEmpty, mapValues, pick } from '../patch.js'
+import { isEmpty } from '../patch.js'
 import type { Fields, Patch } from '../patch.js'
 import { Arrows } from './arrows.js'
 import { Composition } from './composition.js'
+import { confineTexts } from './confine.js'
 import { fieldGroupOf, textFieldOf } from './fields.js'
 import { FrameGuard } from './guard.js'
 import type { FrameLoop } from './guard.js'
@@ -62,6 +63,7 @@ export class WovenEditor {
     if (!root) return
     root.addEventListener('keydown', (event) => this.#selection.onKeyDown(event), { signal, capture: true })
     ignorePalm(root, signal)
+    confineTexts(root)
     this.#titles = new Titles(root, host, signal)
     this.#typing = new Typing(root, host, signal)
     if (manager) this.#images = new Images(manager, root, host, files)
@@ -118,10 +120,14 @@ export class WovenEditor {
   }
 
   #withWholeGroups(changes: Patch): Patch {
-    return mapValues(changes, (entry, key) => {
-      const fields = Object.keys(entry).flatMap((name) => fieldGroupOf(key, name))
-      return { ...pick(this.host.world.state[key] ?? {}, (name) => fields.includes(name)), ...entry }
-    })
+    const whole = { ...changes }
+    const paths = Object.entries(changes).flatMap(([key, entry]) => Object.keys(entry).flatMap((name) => fieldGroupOf(key, name)))
+    for (const [key, name] of paths) {
+      const value = this.host.world.state[key]?.[name]
+      if (value !== undefined && whole[key]?.[name] === undefined && whole[key]?._exists !== false)
+        whole[key] = { ...whole[key], [name]: value }
+    }
+    return whole
   }
 
   /** Records the changes of an undo or a redo, and corrects them in place. */

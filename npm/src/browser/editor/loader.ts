@@ -45,7 +45,7 @@ export class ImageLoader {
     readonly host: Host,
     readonly files: Files,
   ) {
-    files.signal.addEventListener('abort', () => this.#clearRetryTimers())
+    files.whileOpen.addEventListener('abort', () => this.#clearRetryTimers())
   }
 
   isPending(id: string): boolean {
@@ -112,7 +112,7 @@ export class ImageLoader {
   }
 
   #start(): void {
-    if (this.files.signal.aborted) return
+    if (this.files.whileOpen.aborted) return
     const wanted: { id: string; download: Download; distance: number }[] = []
     for (const [id, download] of this.#downloads) {
       const keys = [...download.keys].filter((key) => this.host.shown(key)?.identifier === id)
@@ -129,7 +129,7 @@ export class ImageLoader {
   async #load(id: string, download: Download): Promise<void> {
     download.isRunning = true
     const error = await this.files.downloads.tryUrl(id).then(() => undefined, toFileError)
-    if (this.files.signal.aborted) return
+    if (this.files.whileOpen.aborted) return
     download.isRunning = false
     if (error) this.#onFailure(id, download, error)
     else this.#downloads.delete(id)

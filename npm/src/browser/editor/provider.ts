@@ -1,5 +1,5 @@
 // The editor's `assetProvider`. It works standalone, as in a preview, until `connect` finds it on its editor and gives it the room's files.
-import { keyPrefixOf } from '../boards.js'
+import { isClearedBy, openBoard } from '../boards.js'
 import { FileCache } from '../files/cache.js'
 import type { BoardStorage } from '../files/stored.js'
 import { Downloads } from '../files/downloads.js'
@@ -7,7 +7,7 @@ import { FileError } from '../files/error.js'
 import type { Files } from '../files/index.js'
 import { validatePhotoSide, preparePhoto } from '../files/photos.js'
 import { RemoteFiles, isFileId } from '../files/remote.js'
-import { socketUrlOf, validateAccess } from '../connection.js'
+import { serverOf, socketUrlOf, validateAccess } from '../connection.js'
 import type { Platform } from '../platform.js'
 import type { AssetProvider, FileAccess } from '../types.js'
 import { waitAtMost } from '../timers.js'
@@ -24,11 +24,11 @@ export function attach({ upload }: Provider, files: Files): FileAccess | undefin
   return attachments.get(upload)?.(files)
 }
 
-function tokenSource({ getToken }: FileAccess): () => Promise<string> {
+function tokenSource({ getToken, room }: FileAccess): () => Promise<string> {
   let last: { result: ReturnType<typeof getToken>; requestedAt: number } | undefined
   return async () => {
     // Only the wall clock runs on during a sleep, and it may also be set back.
-    if (!last || Math.abs(Date.now() - last.requestedAt) > durations.tokenReuse) last = { result: getToken(), requestedAt: Date.now() }
+    if (!last || Math.abs(Date.now() - last.requestedAt) > durations.tokenReuse) last = { result: getToken(room), requestedAt: Date.now() }
     const result = await last.result
     if (result === null) throw new FileError('getToken has returned null', 'closed')
     return typeof result === 'object' ? result.token : result
@@ -38,19 +38,19 @@ function tokenSource({ getToken }: FileAccess): () => Promise<string> {
 function openStandalone(platform: Platform, access: FileAccess, lifetime: AbortController): { remote: RemoteFiles; downloads: Downloads } {
   const { url, room, user, clientId } = access
   const { signal } = lifetime
-  const prefix = keyPrefixOf(user ?? '', room)
   let boardStorage: BoardStorage | undefined
   async function open() {
     if (!user) return
+    const name = { user, room, server: serverOf(url) }
     const disk = await platform.disk()
     if (signal.aborted) return disk.close()
     signal.addEventListener('abort', () => disk.close())
     platform.watchClearing((cleared) => {
-      if (!prefix.startsWith(cleared)) return
+      if (!isClearedBy(cleared, name)) return
       void cache.clear() // what this tab has written meanwhile
       lifetime.abort()
     }, signal)
-    boardStorage = { disk, prefix }
+    boardStorage = { disk, prefix: await openBoard(disk, name) }
   }
   const cache = new FileCache(() => (signal.aborted ? undefined : boardStorage))
   const opened = waitAtMost(durations.openTimeout, open())
@@ -81,7 +81,7 @@ export function assetProviderFor(platform: Platform, access: FileAccess): AssetP
   }
   attachments.set(provider.upload, (files) => {
     attached = files
-    files.signal.addEventListener('abort', () => attached === files && (attached = undefined))
+    files.whileOpen.addEventListener('abort', () => attached === files && (attached = undefined))
     return access
   })
   return provider

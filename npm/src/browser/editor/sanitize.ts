@@ -2,6 +2,7 @@
 // The server's preset guards them too, but a server need not have rules.
 import { componentNameOf } from '../patch.js'
 import type { Fields } from '../patch.js'
+import { confineTexts } from './confine.js'
 import { canCleanHtml, cleanHtml } from './html.js'
 
 type Guard = (value: unknown) => unknown
@@ -32,6 +33,7 @@ const guards = new Map<string, Record<string, Guard>>([
   ['text', { content: html }],
   ['embed', { url: webAddress, embedUrl: webAddress }],
   ['block', { position: coordinate, size: coordinate }],
+  ['image', { crop: within(0, 1) }],
   ['penStroke', { points: coordinate, pointCount, thickness: within(0.001, 1e9) }],
   ['elbowArrow', { points: multipleOfSize, pointCount }],
   ['connector', { startBlockUv: multipleOfSize, endBlockUv: multipleOfSize }],
@@ -46,8 +48,12 @@ export function sanitize(key: string, data: Fields): Fields {
   return safe
 }
 
-/** Returns a document that the Woven Canvas editor can safely show without `connect`, such as the `initialState` of a preview. It needs a DOM. */
+/**
+ * Returns a document that the Woven Canvas editor can safely show without `connect`, such as the `initialState` of a preview. It needs a
+ * DOM, to which it adds the style that confines a text to its shape.
+ */
 export function sanitizeState<State extends Record<string, object>>(state: State): State {
   if (!canCleanHtml()) throw new Error('weft: sanitizeState() needs a DOM; call it in the browser')
+  confineTexts(document)
   return Object.fromEntries(Object.entries(state).map(([key, data]) => [key, sanitize(key, data as Fields)])) as State
 }

@@ -3,8 +3,10 @@
 //   cache/blobs/ID/blob   a file
 //   cache/blobs/ID/bytes  its bytes instead, if the storage has refused the file
 //   cache/uses/ID         its size and the time of its last use, apart from it so that a use does not write the file again
+//   cache/awaited/ID/     a note that the file was copied, and is not here yet
 //   cache/erased          the timestamp of the room's last erasure for which the cache was cleared
-import { listBoards, keyPrefixOf } from '../boards.js'
+import { listBoards } from '../boards.js'
+import type { StoredBoard } from '../boards.js'
 import type { Disk } from '../disk.js'
 import { storedUploads } from './outbox.js'
 import { blobOf, storeFile } from './stored.js'
@@ -22,6 +24,16 @@ interface Usage {
   usedAt: number
 }
 
+/** A copied file that its board is downloading. */
+interface Awaited {
+  id: string
+  /** The lock that the downloading tab holds. */
+  lock: string
+  /** When the user has copied it, by the wall clock. */
+  time: number
+}
+
+const awaitedKey = (prefix: string, id: string) => `${prefix}cache/awaited/${encodeURIComponent(id)}/`
 const filePrefix = (prefix: string, id: string) => `${prefix}cache/blobs/${encodeURIComponent(id)}/`
 const usageKey = (prefix: string, id: string) => `${prefix}cache/uses/${encodeURIComponent(id)}`
 const usageOf = (id: string, { size }: Blob): Usage => ({ id, bytes: Math.max(size, minEntryBytes), usedAt: Date.now() })
@@ -34,7 +46,7 @@ async function readBlob({ disk, prefix }: BoardStorage, id: string): Promise<Blo
 /** Evicts the least recently used files until the rest fits. It reports whether it has evicted any. */
 export async function trimCache(disk: Disk, maxBytes: number): Promise<boolean> {
   const usages: (Usage & { prefix: string })[] = []
-  for (const { prefix } of await listBoards(disk, keyPrefixOf())) {
+  for (const { prefix } of await listBoards(disk)) {
     for (const [, usage] of await disk.read(`${prefix}cache/uses/`)) usages.push({ ...(usage as Usage), prefix })
   }
   usages.sort((a, b) => b.usedAt - a.usedAt)
@@ -92,15 +104,35 @@ export class FileCache {
     })
   }
 
-  /** Looks for a file on all boards of a user, also among their uploads. */
-  async search(user: string, id: string): Promise<Blob | undefined> {
+  /** Looks for a file on a user's boards, also among their uploads. */
+  async search(user: string, id: string, isSource: (board: StoredBoard) => boolean = () => true): Promise<Blob | undefined> {
     if (this.isStalled()) return undefined
     return this.#withStorage(async ({ disk }) => {
-      for (const { prefix } of await listBoards(disk, keyPrefixOf(user))) {
+      for (const { prefix } of (await listBoards(disk, user)).filter(isSource)) {
         const waiting = (await storedUploads(disk, prefix)).find((upload) => upload.id === id)
         const blob = waiting?.blob ?? (await readBlob({ disk, prefix }, id))
         if (blob) return blob
       }
+    })
+  }
+
+  async setAwaited(id: string, awaited: Awaited | undefined): Promise<void> {
+    if (awaited && this.isStalled()) return
+    return this.#withStorage(({ disk, prefix }) => disk.write([[awaitedKey(prefix, id), awaited]]))
+  }
+
+  /** Lists the awaited files of this board. */
+  async awaited(): Promise<Awaited[]> {
+    const entries = await this.#withStorage(({ disk, prefix }) => disk.read(`${prefix}cache/awaited/`))
+    return entries?.map(([, awaited]) => awaited as Awaited) ?? []
+  }
+
+  /** Looks for an awaited file on all boards of a user. */
+  async searchAwaited(user: string, id: string): Promise<Awaited | undefined> {
+    if (this.isStalled()) return undefined
+    return this.#withStorage(async ({ disk }) => {
+      const entries = await Promise.all((await listBoards(disk, user)).map(({ prefix }) => disk.read(awaitedKey(prefix, id))))
+      return entries.flat()[0]?.[1] as Awaited | undefined
     })
   }
 

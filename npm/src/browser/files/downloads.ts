@@ -95,9 +95,14 @@ export class Downloads {
   /** Returns a file's URL. It retries throughout an outage, because the editor requests a URL only once. */
   async url(id: string): Promise<string> {
     await this.#inFlight.get(id)?.catch(() => {}) // the file may have arrived since that attempt began
+    return this.#retry(() => this.tryUrl(id))
+  }
+
+  /** Repeats an attempt until it succeeds, or fails for good. */
+  async #retry<T>(attempt: () => Promise<T>): Promise<T> {
     for (let failures = 0; ; failures++) {
       const { signal } = this.#retryWaits
-      const result = await this.tryUrl(id).catch(toFileError)
+      const result = await attempt().catch(toFileError)
       if (!(result instanceof FileError)) return result
       if (result.rule) throw result
       await sleep(result.retryAfter || backoff(failures, durations.minBackoff, durations.maxBackoff), signal)
@@ -110,11 +115,10 @@ export class Downloads {
     this.#retryWaits = new AbortController()
   }
 
-  /** Makes sure that the cache has a file, if it can be had. */
+  /** Makes sure that the cache has a file, if it can be had. It retries throughout an outage, and does not reject. */
   async ensureCached(id: string): Promise<void> {
-    const blob = this.inMemory(id)
-    if (!blob) await this.get(id).catch(() => {})
-    else if (!(await this.cache.get(id))) await this.cache.put(id, blob)
+    const blob = this.inMemory(id) ?? (await this.#retry(() => this.get(id)).catch(() => undefined))
+    if (blob && !(await this.cache.get(id))) await this.cache.put(id, blob)
   }
 
   /** Evicts the files that the browser can no longer read, so that the next request fetches them again. */

@@ -4,6 +4,7 @@ import type { Platform } from '../platform.js'
 import { Conditions, Timer, waitAtMost } from '../timers.js'
 import { FileCache, trimCache } from './cache.js'
 import type { FilesContext, FilesOwner } from './context.js'
+import { Copies } from './copies.js'
 import { Downloads } from './downloads.js'
 import { Outbox } from './outbox.js'
 import type { Upload } from './outbox.js'
@@ -24,18 +25,21 @@ export class Files implements FilesContext {
   readonly remote: RemoteFiles
   readonly downloads: Downloads
   readonly uploads: Uploads
+  readonly copies: Copies
   readonly #adoptionTimer = new Timer()
   readonly #retryTimer = new Timer()
   /** The storage connection whose uploads are being loaded, and a promise that resolves when they are. */
   #disk?: Disk
   #uploadsLoaded = Promise.resolve()
   #erased = 0
+  #isJoined = false
 
   constructor(
     readonly owner: FilesOwner,
     readonly platform: Platform,
     address: URL,
     readonly signal: AbortSignal,
+    readonly whileOpen: AbortSignal,
   ) {
     this.outbox = new Outbox({
       boardStorage: () => this.#boardStorage,
@@ -55,7 +59,18 @@ export class Files implements FilesContext {
       signal,
     )
     this.uploads = new Uploads(this)
+    this.copies = new Copies(this)
     signal.addEventListener('abort', () => [this.#adoptionTimer, this.#retryTimer].forEach((timer) => timer.clear()))
+  }
+
+  /** Whether transfers are under way or waiting. A closed room goes on until they have ended. */
+  get isBusy(): boolean {
+    return this.uploads.owned.length > 0 || this.copies.isBusy
+  }
+
+  /** When a file was last on its way, by `performance.now`. */
+  get lastTransferAt(): number {
+    return Math.max(this.uploads.sender.lastSentAt, this.remote.lastProgressAt)
   }
 
   get #boardStorage(): BoardStorage | undefined {
@@ -110,7 +125,11 @@ export class Files implements FilesContext {
       this.#disk = disk
       this.#uploadsLoaded = this.#adopt()
       void this.downloads.evictUnreadable()
+      void this.copies.resume()
     }
+    const wasJoined = this.#isJoined
+    this.#isJoined = !!this.owner.joinedSession
+    if (this.#isJoined && !wasJoined) this.uploads.hooks?.onJoined()
     if (this.owner.joinedSession && this.platform.lock && !this.#adoptionTimer.isSet && !this.signal.aborted) {
       this.#adoptionTimer.set(durations.adoptionInterval, () => this.#adopt((upload) => this.#isAbandoned(upload)))
     }

@@ -144,7 +144,10 @@ export class Outbox {
   }
 }
 
+/** Reports whether an upload or an edit was made before the room's last erasure. */
+export const predatesErasure = ({ madeAt }: { madeAt: number }, erased = 0): boolean => madeAt > 0 && madeAt < erased
+
 /** Throws if the room has been erased since the user added a file, which must not bring a part of the room back. */
-export function checkErasure({ madeAt }: Upload, erased = 0): void {
-  if (madeAt > 0 && madeAt < erased) throw new FileError('the room has been erased', 'erased')
+export function checkErasure(upload: Upload, erased?: number): void {
+  if (predatesErasure(upload, erased)) throw new FileError('the room has been erased', 'erased')
 }

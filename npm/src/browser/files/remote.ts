@@ -47,6 +47,8 @@ async function errorOf(response: HttpResponse): Promise<FileError> {
 }
 
 export class RemoteFiles {
+  /** When bytes have last moved, by `performance.now`. */
+  lastProgressAt = -Infinity
   /** Doubles whenever a request times out, since large buffers can hide the progress on a slow network. */
   #idleTimeout = durations.idleTimeout
   #renewedAt = -Infinity
@@ -67,7 +69,7 @@ export class RemoteFiles {
   }
 
   async send({ id, blob, isCopy }: Pick<Upload, 'id' | 'blob' | 'isCopy'>): Promise<void> {
-    if (isCopy && (await this.#has(id))) return
+    if (isCopy && (await this.has(id))) return
     if (!blob) throw new FileError('this browser does not have the file: open its board, and copy it again', 'fileMissing')
     if (blob.size >= precheckMinBytes) await this.#precheck(id, blob)
     try {
@@ -106,7 +108,7 @@ export class RemoteFiles {
     return refusals + 1 >= proxyRefusalThreshold
   }
 
-  async #has(id: string): Promise<boolean> {
+  async has(id: string): Promise<boolean> {
     try {
       await this.#call('HEAD', { file: id })
       return true
@@ -153,8 +155,11 @@ export class RemoteFiles {
       this.#idleTimeout = Math.min(2 * this.#idleTimeout, durations.maxIdleTimeout)
       abort()
     }
-    const onProgress = () => idleTimer.set(this.#idleTimeout, timeOut)
-    onProgress()
+    const onProgress = () => {
+      this.lastProgressAt = performance.now()
+      idleTimer.set(this.#idleTimeout, timeOut)
+    }
+    idleTimer.set(this.#idleTimeout, timeOut)
     this.signal.addEventListener('abort', abort)
     try {
       return await this.platform.request({ ...request, signal: attempt.signal, onProgress })

@@ -33,12 +33,18 @@ export interface SenderOwner {
 export class Sender {
   readonly #inFlight = new Set<Upload>()
   readonly #retryStates = new Map<Upload, { since: number; failures: number; timer: Timer; stallError?: FileError }>()
+  #succeededAt = -Infinity
 
   constructor(
     readonly owner: SenderOwner,
     readonly signal: AbortSignal,
   ) {
     signal.addEventListener('abort', () => this.reset())
+  }
+
+  /** When an upload was last on its way, by `performance.now`. Its progress says little, since the system's buffers take it early. */
+  get lastSentAt(): number {
+    return this.#inFlight.size > 0 ? performance.now() : this.#succeededAt
   }
 
   /** Returns the last error of an upload that has stalled. */
@@ -64,6 +70,7 @@ export class Sender {
     this.#inFlight.add(upload)
     const error = await this.owner.transfer(upload).then(() => undefined, toFileError)
     if (this.signal.aborted) return
+    if (!error) this.#succeededAt = performance.now()
     if (error && !error.rule) {
       this.#onFailure(upload, error)
     } else {

@@ -1,6 +1,6 @@
 // The lifecycle of an upload in an open room: it is added, waits in the queue, and is finally stored or refused.
 import type { FilesContext } from './context.js'
-import { FileError } from './error.js'
+import { FileError, toFileError } from './error.js'
 import { checkErasure } from './outbox.js'
 import type { Upload } from './outbox.js'
 import { Sender } from './sender.js'
@@ -10,6 +10,9 @@ import type { RetryPolicy, SenderOwner } from './sender.js'
 export interface UploadHooks {
   /** The application's own provider, which gets the uploads that have `metadata`. */
   readonly provider: Partial<RetryPolicy> & { upload(blob: Blob, id: string, metadata?: object): Promise<unknown> }
+  /** Runs before a new session sends the pending edits. */
+  onJoined(): void
+  /** Runs when an upload is added, and again when a pasted one has found its file. */
   onQueued(id: string): void
   onStarted(id: string): void
   /** Returns a file that only this browser has. It does not reject. */
@@ -38,13 +41,20 @@ async function snapshotOf(file: File): Promise<File> {
   return new File([await new Response(file.stream()).blob()], name, { type, lastModified })
 }
 
+/** The editor's ids. Any other id may name different files on two boards, or be guessed by a writer who must not see the file. */
+const isRandomId = (id: string) => /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(id)
+
 export class Uploads implements SenderOwner {
   hooks?: UploadHooks
   readonly sender: Sender
   readonly #announced = new WeakSet<Upload>()
   readonly #refusals = new WeakMap<Upload, FileError>()
   /** The promises that resolve once an upload has its file. */
-  readonly #blobLoads = new WeakMap<Upload, Promise<void>>()
+  readonly #blobLoads = new WeakMap<Upload, Promise<unknown>>()
+  /** The pasted files that the room has turned out to lack. */
+  readonly #lacking = new WeakSet<Upload>()
+  /** The ids for which `supply` is looking. */
+  readonly #sought = new Set<string>()
 
   constructor(readonly files: FilesContext) {
     this.sender = new Sender(this, files.signal)
@@ -83,8 +93,8 @@ export class Uploads implements SenderOwner {
 
   /** Settles when the file is stored or refused, or when the room is closed. A promise of the file must not reject. */
   async put(id: string, file: Blob | Promise<Blob>, metadata?: object): Promise<void> {
-    const { owner, outbox, conditions, signal } = this.files
-    if (signal.aborted) throw new FileError('the room is closed: left', 'closed')
+    const { owner, outbox, conditions, whileOpen } = this.files
+    if (whileOpen.aborted) throw new FileError('the room is closed: left', 'closed')
     const earlier = this.find(id)
     if (earlier?.isCopy) outbox.remove(earlier) // the application has added the image first, and its file now
     const upload = this.#add({ id, metadata })
@@ -99,21 +109,45 @@ export class Uploads implements SenderOwner {
     if (file instanceof Promise) this.#blobLoads.set(upload, file.then(fill))
     else fill(file)
     owner.update()
-    await conditions.until(() => this.#isFinished(upload) || owner.connection.reason !== undefined)
-    if (!this.#isFinished(upload)) throw new FileError(`the room is closed: ${owner.connection.reason}`, 'closed')
+    await conditions.until(() => this.#isFinished(upload) || owner.reason !== undefined)
+    if (!this.#isFinished(upload)) throw new FileError(`the room is closed: ${owner.reason}`, 'closed')
     const refusal = this.#refusals.get(upload)
     if (refusal) throw refusal
   }
 
   /** Makes sure that the room has a file which the user has seen on some board. */
   copy(id: string): void {
-    const { owner, cache, downloads, outbox } = this.files
     const upload = this.#add({ id, isCopy: true })
-    const found = Promise.resolve(downloads.inMemory(id) ?? cache.search(owner.persistence.user ?? '', id))
-    this.#blobLoads.set(
-      upload,
-      found.then((blob) => blob && outbox.setBlob(upload, blob)),
-    )
+    this.#blobLoads.set(upload, this.#findCopy(upload))
+  }
+
+  /** Gives a pasted upload its file. If that is still on its way from another board, it returns the error with which to retry. */
+  async #findCopy(upload: Upload): Promise<FileError | undefined> {
+    const { copies, downloads, outbox, owner } = this.files
+    const found = downloads.inMemory(upload.id) ?? (await copies.find(upload.id).catch(toFileError))
+    if (!found || found instanceof FileError) return found
+    outbox.setBlob(upload, found)
+    this.#announced.delete(upload)
+    queueMicrotask(() => owner.update())
+    return undefined
+  }
+
+  /**
+   * Uploads a file for which the room waits, if the user may write and this browser has it. Nobody has asked for that, so the file must
+   * come from the same server.
+   */
+  async supply(id: string, isNeeded: () => boolean): Promise<void> {
+    const { cache, conditions, outbox, owner, whileOpen } = this.files
+    if (this.#sought.has(id)) return
+    this.#sought.add(id)
+    await conditions.until(() => (!!owner.joinedSession && owner.joinedSession.canWrite !== false) || whileOpen.aborted)
+    const { user, room, server } = owner.persistence.name
+    let blob = await cache.get(id)
+    if (!blob && isRandomId(id)) blob = await cache.search(user, id, (board) => board.server === server && board.room !== room)
+    this.#sought.delete(id)
+    if (!blob || whileOpen.aborted || this.find(id) || !isNeeded()) return
+    outbox.setBlob(this.#add({ id, isCopy: true }), blob)
+    owner.update()
   }
 
   cancel(upload: Upload): void {
@@ -125,7 +159,7 @@ export class Uploads implements SenderOwner {
   /** Waits for the uploads so far, or until the room is closed. It throws if one has stalled although the room is connected. */
   async saved(): Promise<void> {
     const { owner, conditions } = this.files
-    const isClosed = () => owner.connection.reason !== undefined
+    const isClosed = () => owner.reason !== undefined
     await conditions.until(() => owner.joinedSession !== undefined || isClosed())
     for (const upload of this.owned) {
       const stall = () => (owner.joinedSession && !this.#isFinished(upload) ? this.sender.stallErrorOf(upload) : undefined)
@@ -163,6 +197,12 @@ export class Uploads implements SenderOwner {
     await this.#blobLoads.get(upload)
     checkErasure(upload, owner.joinedSession?.erased)
     if (owner.joinedSession?.canWrite === false) throw new FileError('the user may only read this board', 'readonly')
+    const delay = upload.isCopy && !upload.blob && (await this.#findCopy(upload))
+    if (delay) {
+      if (!this.#lacking.has(upload) && (await remote.has(id))) return
+      this.#lacking.add(upload)
+      throw delay
+    }
     await outbox.restore(upload)
     this.hooks?.onStarted(id)
     return metadata ? this.hooks!.provider.upload(upload.blob!, id, metadata) : remote.send(upload)

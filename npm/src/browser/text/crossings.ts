@@ -40,22 +40,47 @@ export function crossesBorder(passage: Versions, text: Versions): boolean {
   return [old.slice(from, to), next.slice(start, end)].some((part) => part !== '' && (hasMoved(part) || hasPartlyMoved([...part])))
 }
 
+const syllable = /[\p{sc=Han}\p{sc=Hangul}]/u
+
 /** Returns a text's words, pairs of letters and syllables, in order. Single letters of an alphabet would be alike by chance. */
 function tracesOf(atoms: Atom[]): string[] {
   const words = plainTextOf(atoms).match(/[\p{L}\p{N}]+/gu) ?? []
-  return words.flatMap((word) => [
-    ` ${word}`,
-    ...Array.from({ length: word.length - 1 }, (_, i) => word.slice(i, i + 2)),
-    ...(word.match(/[\p{sc=Han}\p{sc=Hangul}]/gu) ?? []),
-  ])
+  const tracesAt = (word: string, i: number) => [
+    ...(syllable.test(word[i]!) ? [word[i]!] : []),
+    ...(i + 1 < word.length ? [word.slice(i, i + 2)] : []),
+  ]
+  return words.flatMap((word) => [` ${word}`, ...Array.from({ length: word.length }, (_, i) => tracesAt(word, i)).flat()])
 }
 
-/** Reports whether a merged text has something twice that both sides have kept in its place. */
-export function hasDoubled(merged: Atom[], base: Atom[], mine: Atom[], theirs: Atom[]): boolean {
+/** Reports whether a merged text has something twice that both sides have kept in its place. An undo writes no new line, so there any place counts. */
+export function hasDoubled(merged: Atom[], [base, mine, theirs]: [Atom[], Atom[], Atom[]], isUndo: boolean): boolean {
   const [old, ...sides] = [base, mine, theirs].map((atoms) => uniqueIn(tracesOf(atoms)))
   const traces = tracesOf(merged)
   const once = uniqueIn(traces)
   return traces.some(
-    (trace) => !once.has(trace) && old!.has(trace) && sides.every((side) => side.has(trace) && !hasPassed(trace, old!, side)),
+    (trace) => !once.has(trace) && old!.has(trace) && sides.every((side) => side.has(trace) && (isUndo || !hasPassed(trace, old!, side))),
   )
+}
+
+/** Returns the traces that two texts share, and that have another rank among those. */
+function displaced(old: Map<string, number>, next: Map<string, number>): string[] {
+  const ranked = [...next.keys()].filter((trace) => old.has(trace))
+  return [...old.keys()].filter((trace) => next.has(trace)).filter((trace, rank) => trace !== ranked[rank])
+}
+
+/** Reports whether a merged text has words of the base in another place than the other side has them, although the user has moved none. */
+export function hasReordered(merged: Atom[], [base, mine, theirs]: [Atom[], Atom[], Atom[]]): boolean {
+  const positionsIn = (atoms: Atom[]) => uniqueIn(tracesOf(atoms))
+  const [old, own] = [positionsIn(base), positionsIn(mine)]
+  return (
+    displaced(positionsIn(theirs), positionsIn(merged)).some((trace) => old.has(trace) && own.has(trace)) &&
+    displaced(old, own).length === 0
+  )
+}
+
+/** Reports whether a merged text still has something that the user has removed, because the other side has moved it across a border. */
+export function hasKeptRemoved(merged: Atom[], [base, mine, theirs]: [Atom[], Atom[], Atom[]]): boolean {
+  const [old, other] = [uniqueIn(tracesOf(base)), uniqueIn(tracesOf(theirs))]
+  const own = new Set(tracesOf(mine))
+  return tracesOf(merged).some((trace) => old.has(trace) && other.has(trace) && !own.has(trace))
 }

@@ -4,7 +4,7 @@ import type { Alignment } from './align.js'
 import { arrange, joinContinuations } from './arrange.js'
 import { areEqual, atomsOf, plainTextOf, wordsWithLinks } from './atoms.js'
 import type { Atom, Forms, Passage } from './atoms.js'
-import { crossesBorder, hasDoubled } from './crossings.js'
+import { crossesBorder, hasDoubled, hasKeptRemoved, hasReordered } from './crossings.js'
 import type { Versions } from './crossings.js'
 import { joinSentences, linesOf, sentencesAround, sentencesOf } from './passages.js'
 import { haveSameWords, restyle } from './restyle.js'
@@ -50,8 +50,9 @@ export class Merger {
     const restyled = mergeStyle(base, mine, theirs)
     if (restyled) return restyled
     const merged = this.#mergeLines(base, mine, theirs)
+    if (this.lost.length === 0 && hasKeptRemoved(merged, [base, mine, theirs])) this.lost.push('')
     const isSplit = this.#conflicts.some((passage) => crossesBorder(passage, { base, mine }))
-    if (!isSplit && !hasDoubled(merged, base, mine, theirs)) return merged
+    if (!isSplit && !hasDoubled(merged, [base, mine, theirs], this.isUndo) && !hasReordered(merged, [base, mine, theirs])) return merged
     // The passages cannot be decided apart, so the text is merged like one sentence.
     this.lost.length = 0
     const whole = this.#mergeSentence(base, mine, theirs)

@@ -1,12 +1,12 @@
 // The browser module in a tab that is hidden, frozen or asleep.
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
-import { openClients } from '../../../npm/src/browser/client'
-import { browserPlatform } from '../../../npm/src/browser/platform'
-import { sendUnsent } from '../../../npm/src/browser/unsent'
-import { joinedTab, newBrowser, openTab, pass } from './browser/bench'
-import { clock } from './browser/clock'
-import { token } from './site/site'
+import { openClients } from '../open-clients'
+import { browserPlatform } from '../platform'
+import { sendUnsent } from '../unsent'
+import { joinedTab, newBrowser, openTab, pass } from './bench'
+import { clock } from '../../../../integration/judge/src/browser/clock'
+import { token } from '../../../../integration/judge/src/site/site'
 
 const note = 'title/Note'
 const hour = 3_600_000
@@ -138,7 +138,11 @@ for (const order of ['before', 'after']) {
     await test(`a cursor that an earlier session reports ${order} its creation returns when that session ends ${ends}`, async () => {
       const tab = await joinedTab()
       const earlier = (entry: object) => tab.hear({ type: 'patch', clientId: 'earlier', ephemeralPatches: [{ [cursor]: entry }] })
-      const published = () => tab.sent.splice(0).flatMap(({ ephemeralPatches = [] }) => ephemeralPatches).map((patch) => [patch[cursor]._exists, patch[cursor].position])
+      const published = () =>
+        tab.sent
+          .splice(0)
+          .flatMap(({ ephemeralPatches = [] }) => ephemeralPatches)
+          .map((patch) => [patch[cursor]._exists, patch[cursor].position])
       async function move() {
         tab.canvas.moveCursor('ada')
         tab.frame()
@@ -170,7 +174,10 @@ await test("an application's own events do not freeze or resume the tab", (t) =>
   t.after(() => Object.keys(globals).forEach((name) => Reflect.deleteProperty(globalThis, name)))
   const events: string[] = []
   browserPlatform().watchTab((event) => events.push(event), t.signal)
-  for (const [target, types] of [[document, ['freeze', 'resume', 'visibilitychange']], [window, ['pagehide', 'pageshow', 'online']]] as const) {
+  for (const [target, types] of [
+    [document, ['freeze', 'resume', 'visibilitychange']],
+    [window, ['pagehide', 'pageshow', 'online']],
+  ] as const) {
     for (const type of types) {
       target.dispatchEvent(new CustomEvent(type))
       target.dispatchEvent(Object.defineProperty(new Event(type), 'target', { value: new EventTarget() })) // that of an element

@@ -1,8 +1,8 @@
 // The three-way merge of the browser module: examples of its rules. merge-rules.test.ts states them as properties.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { hasNewWords, mapCaret, mergeText, wordsOf } from '../src/browser/merge.js'
-import { Random } from '../../integration/judge/src/random.js'
+import { hasNewWords, mapCaret, mergeText, wordsOf } from '../merge.js'
+import { Random } from '../../../../integration/judge/src/random.js'
 
 const html = { isHtml: true, maxBytes: 10_000 }
 const p = (text: string) =>
@@ -228,10 +228,26 @@ await test("an undo takes the user's words out from among other people's", () =>
   }
 })
 
+await test('an undo that moves a word out of a conflict doubles nothing', () => {
+  const known = 'Plan. Soon. Lunch . We meet at noon today'
+  assert.equal(mergeText(p(known), p('Plan today Lunch .'), p(`${known} again`), html, true).text.match(/today/g)!.length, 1)
+})
+
+await test('a removal is a conflict if the other side has moved its words to a new line', () => {
+  assert.equal(mergeText(p('회의실'), p('회의'), p('회의') + p('실. 예약'), html).hasConflict, true)
+})
+
 await test('a change that crosses the border of a line or a sentence wins or loses as a whole', () => {
   for (const [base, mine, theirs, text, lost] of [
     ['Buy milk and eggs', 'Buy milk\nCall Ada\nand eggs', 'Buy milk and ten eggs', 'Buy milk\nCall Ada\nand ten eggs', ''],
     ['Buy milk and eggs', 'Buy milk\nCall Ada\nand eggs', 'Buy milk and eggs today', 'Buy milk\nCall Ada\nand eggs today', ''],
+    [
+      'Good day all. Come by noon.',
+      'Good day all.\nAda and Bob want us up by noon.',
+      'Good day all. Come by noon. Thanks',
+      'Good day all.\nAda and Bob want us up by noon. Thanks',
+      '',
+    ],
     ['Whiteboard', 'White\nboard', 'Whiteboards', 'Whiteboards', 'White\nboard'],
     ['White\nboard', 'Whiteboard', 'Whites\nboard', 'Whites\nboard', 'Whiteboard'],
   ]) {

@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
 import { CanvasStore, defineCanvasComponent } from '@woven-ecs/canvas-store'
-import { connect } from '../../../npm/src/browser'
-import { Client, openClients } from '../../../npm/src/browser/client'
-import { sendUnsent } from '../../../npm/src/browser/unsent'
-import { boardKey, components, template } from './app'
-import { joinedTab, newBrowser, openTab, pass } from './browser/bench'
-import { Canvas } from './browser/canvas'
-import { clock } from './browser/clock'
+import { connect } from '../index'
+import { Client } from '../client'
+import { openClients } from '../open-clients'
+import { sendUnsent } from '../unsent'
+import { boardKey, components, template } from '../../../../integration/judge/src/app'
+import { joinedTab, newBrowser, openTab, pass } from './bench'
+import { Canvas } from '../../../../integration/judge/src/browser/canvas'
+import { clock } from '../../../../integration/judge/src/browser/clock'
 
 const note = 'title/Note'
 const noDefinitions = { components: [], singletons: [] }
@@ -83,7 +84,10 @@ await test('a store without entities takes a second world, which gets its single
   second.draw()
   await pass(100)
   const [patch] = tab.patches()
-  assert.deepEqual([patch['new/Note'].text, patch[boardKey], second.view[boardKey], tab.events], ['new', { x: 2 }, { text: 'plan', x: 2 }, []])
+  assert.deepEqual(
+    [patch['new/Note'].text, patch[boardKey], second.view[boardKey], tab.events],
+    ['new', { x: 2 }, { text: 'plan', x: 2 }, []],
+  )
 })
 
 await test('a second initialize is named, before or after connect', async () => {
@@ -132,7 +136,8 @@ await test("a store with the editor's components needs the option editor, which 
   assert.deepEqual([tab.client.state.status, tab.events], ['saved', []])
 })
 
-const notes = (name: string, count: number, _exists = true) => Object.fromEntries(Array.from({ length: count }, (_, n) => [`${name}${n}/Note`, { _exists }]))
+const notes = (name: string, count: number, _exists = true) =>
+  Object.fromEntries(Array.from({ length: count }, (_, n) => [`${name}${n}/Note`, { _exists }]))
 
 /** Returns a function that gives a tab a change of the room, runs some frames, and returns the status and `failing`. */
 function changesFor(tab: Awaited<ReturnType<typeof joinedTab>>) {
@@ -154,7 +159,10 @@ await test('a board that the world cannot hold is failing until it fits, with on
   const change = changesFor(tab)
   assert.deepEqual(await change(notes('n', 300), true), ['saving', true])
   await assert.rejects(tab.client.saved(), /world is full/)
-  assert.deepEqual(tab.events.map(({ key, error }) => [key, /maxEntities/.test(String(error))]), [['', true]])
+  assert.deepEqual(
+    tab.events.map(({ key, error }) => [key, /maxEntities/.test(String(error))]),
+    [['', true]],
+  )
   tab.canvas.moveCursor('cursor') // the application has slots left
   assert.deepEqual(await change(notes('n', 100, false), true), ['saved', undefined])
   assert.equal(Object.keys(tab.frame()).filter((key) => /^n\d+\//.test(key)).length, 200)
@@ -186,7 +194,12 @@ await test('an event waits for the frame that shows the change before it, also d
   await pass(0)
   tab.hear({ type: 'event', event: 'without a change' })
   await pass(0)
-  assert.deepEqual(seen, [['early', 1], ['first', 2], ['second', 2], ['without a change', 2]])
+  assert.deepEqual(seen, [
+    ['early', 1],
+    ['first', 2],
+    ['second', 2],
+    ['without a change', 2],
+  ])
 })
 
 await test('an event arrives in a tab without frames', async () => {

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
-import { withoutLocation } from '../../../npm/src/browser/files/location'
+import { withoutLocation } from '../files/location'
 
-const bytes = (...parts: (string | number[] | Buffer)[]) => Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(part, 'latin1') : Buffer.from(part))))
+const bytes = (...parts: (string | number[] | Buffer)[]) =>
+  Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(part, 'latin1') : Buffer.from(part))))
 const cleaned = async (file: Buffer) => Buffer.from(await (await withoutLocation(new Blob([new Uint8Array(file)]))).arrayBuffer())
 
 /** As long as three fractions. */
@@ -27,18 +28,28 @@ const scan = bytes(segment(0xda, bytes('scan')), [1, 0xff, 0, 0xe1, 0xff, 0xd0, 
 const jpeg = (...metadata: Buffer[]) => bytes([0xff, 0xd8], ...metadata, colors, scan, scan, [0xff, 0xd9])
 
 /** The end of a gzip stream has the same checksum as a PNG's chunk. */
-const chunk = (type: string, data: Buffer) => bytes([0, 0, 0, data.length], type, data, gzipSync(bytes(type, data)).subarray(-8, -4).reverse())
-const png = (...metadata: Buffer[]) => bytes('\x89PNG\r\n\x1a\n', chunk('tEXt', bytes('diagram\0source')), chunk('IDAT', bytes('pixels')), ...metadata, chunk('IEND', bytes()))
+const chunk = (type: string, data: Buffer) =>
+  bytes([0, 0, 0, data.length], type, data, gzipSync(bytes(type, data)).subarray(-8, -4).reverse())
+const png = (...metadata: Buffer[]) =>
+  bytes('\x89PNG\r\n\x1a\n', chunk('tEXt', bytes('diagram\0source')), chunk('IDAT', bytes('pixels')), ...metadata, chunk('IEND', bytes()))
 
 for (const order of ['II', 'MM'] as const) {
   await test(`a JPEG keeps only its picture, its colours and its orientation, in the byte order ${order}`, async () => {
-    const notes = [segment(0xe1, bytes('http://ns.adobe.com/xap/1.0/\0', xmp)), segment(0xed, bytes('Photoshop Lisbon')), segment(0xfe, bytes('Lisbon'))]
+    const notes = [
+      segment(0xe1, bytes('http://ns.adobe.com/xap/1.0/\0', xmp)),
+      segment(0xed, bytes('Photoshop Lisbon')),
+      segment(0xfe, bytes('Lisbon')),
+    ]
     const photo = bytes(jpeg(segment(0xe1, bytes('Exif\0\0', exif(order))), ...notes), 'a video of Lisbon')
     assert.deepEqual(await cleaned(photo), jpeg(segment(0xe1, bytes('Exif\0\0', onlyOrientation))))
   })
 
   await test(`a PNG keeps its orientation and its other texts, in the byte order ${order}`, async () => {
-    const photo = png(chunk('eXIf', exif(order)), chunk('iTXt', bytes('XML:com.adobe.xmp\0', xmp)), chunk('zTXt', bytes('Raw profile type exif\0Lisbon')))
+    const photo = png(
+      chunk('eXIf', exif(order)),
+      chunk('iTXt', bytes('XML:com.adobe.xmp\0', xmp)),
+      chunk('zTXt', bytes('Raw profile type exif\0Lisbon')),
+    )
     assert.deepEqual(await cleaned(photo), png(chunk('eXIf', onlyOrientation)))
   })
 
@@ -47,13 +58,17 @@ for (const order of ['II', 'MM'] as const) {
     const photo = bytes(start, exif(order), 'XMP ....', xmp, 'pixels')
     const result = await cleaned(photo)
     const upToGps = start.length + 38
-    assert.deepEqual([result.length, result.subarray(0, upToGps), result.includes('Lisbon')], [photo.length, photo.subarray(0, upToGps), false])
+    assert.deepEqual(
+      [result.length, result.subarray(0, upToGps), result.includes('Lisbon')],
+      [photo.length, photo.subarray(0, upToGps), false],
+    )
   })
 }
 
 await test('a file without metadata stays as it is, and one that is cut short anywhere loses its location too', async () => {
   for (const file of [jpeg(), png(), bytes('GIF89a II*\0 MM\0*'), bytes()]) assert.deepEqual(await cleaned(file), file)
   for (const photo of [jpeg(segment(0xe1, bytes('Exif\0\0', exif('II')))), png(chunk('eXIf', exif('MM'))), exif('MM')]) {
-    for (let length = 0; length < photo.length; length++) assert.ok(!(await cleaned(photo.subarray(0, length))).includes('Lisbon'), String(length))
+    for (let length = 0; length < photo.length; length++)
+      assert.ok(!(await cleaned(photo.subarray(0, length))).includes('Lisbon'), String(length))
   }
 })

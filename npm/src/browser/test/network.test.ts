@@ -1,9 +1,9 @@
 // The browser module on a bad network, and with a backend that is down.
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
-import { template } from './app'
-import { joinedTab, newBrowser, openTab, pass } from './browser/bench'
-import { clock } from './browser/clock'
+import { template } from '../../../../integration/judge/src/app'
+import { joinedTab, newBrowser, openTab, pass } from './bench'
+import { clock } from '../../../../integration/judge/src/browser/clock'
 
 beforeEach(() => clock.reset())
 
@@ -30,7 +30,10 @@ for (const deflated of [false, true]) {
     }
     tab.hear({ type: 'synced', timestamp: 1 })
     await pass(50)
-    assert.deepEqual([tab.sockets.length, tab.client.state.status, tab.client.state.progress, tab.frame()['title/Note'].text], [1, 'saved', undefined, 'title'])
+    assert.deepEqual(
+      [tab.sockets.length, tab.client.state.status, tab.client.state.progress, tab.frame()['title/Note'].text],
+      [1, 'saved', undefined, 'title'],
+    )
   })
 }
 
@@ -53,11 +56,17 @@ await test('a hanging attempt is replaced every ten seconds, and at once for the
   assert.equal(tab.sockets.length, 9)
 })
 
-for (const [fault, answer] of [['fails', () => Promise.reject(new Error('down'))], ['hangs', () => new Promise<never>(() => {})]] as const) {
+for (const [fault, answer] of [
+  ['fails', () => Promise.reject(new Error('down'))],
+  ['hangs', () => new Promise<never>(() => {})],
+] as const) {
   await test(`while getToken ${fault}, the valid token is used and the renewals back off`, async (t) => {
     t.mock.method(Date, 'now', () => clock.now)
     const calls: number[] = []
-    const tab = await joinedTab({}, { getToken: () => (calls.push(clock.now / 1000) > 1 ? answer() : { token: 'valid', expiresAt: 200_000 }) })
+    const tab = await joinedTab(
+      {},
+      { getToken: () => (calls.push(clock.now / 1000) > 1 ? answer() : { token: 'valid', expiresAt: 200_000 }) },
+    )
     while (clock.now < 170_000) await pass(1000).then(() => tab.hear({ type: 'pong' }))
     tab.end(1006)
     await pass(250)
@@ -90,7 +99,10 @@ await test('an edit without an ack for ten seconds is stalled, whatever else arr
   assert.equal(await stallsAfter(tab, 30, pong), undefined)
   await tab.set('title/Note', { x: 5 })
   const { messageId } = tab.sent.at(-1)!
-  assert.equal(await stallsAfter(tab, 30, pong, broadcast, { type: 'ack', messageId: 'p1', timestamp: 2 }, { type: 'clientCount', count: 2 }), 10)
+  assert.equal(
+    await stallsAfter(tab, 30, pong, broadcast, { type: 'ack', messageId: 'p1', timestamp: 2 }, { type: 'clientCount', count: 2 }),
+    10,
+  )
   assert.deepEqual([tab.client.state.status, tab.client.state.persistent], ['saving', true])
   tab.hear({ type: 'ack', messageId, timestamp: 3 })
   assert.deepEqual([tab.client.state.status, tab.client.state.stalled], ['saved', false])

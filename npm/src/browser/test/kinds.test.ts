@@ -3,20 +3,26 @@ import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
 import { defineCanvasComponent } from '@woven-ecs/canvas-store'
 import { field } from '@woven-ecs/core'
-import type { MergeOption } from '../../../npm/src/browser/types'
-import { sendUnsent } from '../../../npm/src/browser/unsent'
-import { newBrowser, pass } from './browser/bench'
-import { clock } from './browser/clock'
-import { member } from './browser/member'
-import { StandInRoom } from './browser/room'
-import { Random } from './random'
-import { token } from './site/site'
-import type { Fields } from './view'
+import type { MergeOption } from '../types'
+import { sendUnsent } from '../unsent'
+import { newBrowser, pass } from './bench'
+import { clock } from '../../../../integration/judge/src/browser/clock'
+import { member } from './member'
+import { StandInRoom } from '../../../../integration/judge/src/browser/room'
+import { Random } from '../../../../integration/judge/src/random'
+import { token } from '../../../../integration/judge/src/site/site'
+import type { Fields } from '../../../../integration/judge/src/view'
 
 const build = {
   note: defineCanvasComponent(
     { name: 'note', sync: 'document' },
-    { text: field.string().max(100), name: field.string().max(64), likes: field.uint8(), tags: field.array(field.string().max(8), 3), cells: field.buffer(field.float32()).size(4) },
+    {
+      text: field.string().max(100),
+      name: field.string().max(64),
+      likes: field.uint8(),
+      tags: field.array(field.string().max(8), 3),
+      cells: field.buffer(field.float32()).size(4),
+    },
   ),
 }
 const key = 'n/note'
@@ -34,7 +40,14 @@ for (const [name, option, mine, theirs, both, afterUndo] of [
   ['counter', merge, { likes: 6 }, { likes: 6 }, { likes: 7 }, { likes: 6 }],
   ['buffer', undefined, { cells: [0.1, 1, 0, 0] }, { cells: [0.5, 0, 2, 2] }, { cells: [0.5, 1, 2, 2] }, { cells: [0.5, 0, 2, 2] }],
   ['short string', undefined, { name: 'mine' }, { name: 'theirs' }, { name: 'mine' }, { name: 'a' }],
-  ['string that is named last', { 'note.text': 'last' }, { text: 'mine' }, { text: 'theirs' }, { text: 'mine' }, { text: 'ship on Monday' }],
+  [
+    'string that is named last',
+    { 'note.text': 'last' },
+    { text: 'mine' },
+    { text: 'theirs' },
+    { text: 'mine' },
+    { text: 'ship on Monday' },
+  ],
 ] as [string, MergeOption | undefined, Fields, Fields, Fields, Fields][]) {
   for (const way of ['offline', 'on its way', 'on a lost socket']) {
     await test(`a change of a ${name} crosses another ${way}, and is undone`, async () => {
@@ -50,6 +63,31 @@ for (const [name, option, mine, theirs, both, afterUndo] of [
       assert.deepEqual([tab.room.state[key], tab.events], [{ _exists: true, ...stored, ...afterUndo }, []])
     })
   }
+}
+
+for (const way of ['before the ack', 'after the ack', 'after a lost ack']) {
+  await test(`a field that the room sets to its author does not hold up the undo of a creation ${way}`, async () => {
+    const comment = defineCanvasComponent({ name: 'comment', sync: 'document' }, { author: field.string(), text: field.string() })
+    const tab = await member(new StandInRoom({}), { comment }, {})
+    const greeting = { authors: ['comment.author'] }
+    await tab.comeBack({}, greeting)
+    tab.canvas.add({ 'c/comment': { text: 'No' } })
+    tab.frame()
+    await pass(50)
+    const [creation] = tab.sent.splice(0).filter(({ documentPatches }) => documentPatches)
+    const applied = [{ 'c/comment': { ...creation.documentPatches![0]['c/comment'], author: 'ada' } }]
+    const ack = { ...tab.room.receive({ ...creation, documentPatches: applied }), applied }
+    if (way === 'before the ack') await tab.undo()
+    if (way === 'after a lost ack') await tab.comeBack({}, greeting)
+    else tab.hear(ack)
+    await tab.settle()
+    if (way !== 'before the ack') {
+      assert.equal(tab.value('c/comment', 'author'), 'ada')
+      await tab.undo()
+      await tab.settle()
+    }
+    assert.deepEqual([tab.room.state['c/comment'], tab.events], [undefined, []])
+  })
 }
 
 for (const [name, option, mine, theirs] of [
@@ -79,7 +117,10 @@ await test('a difference counts once after a lost ack, and is reported if its re
 })
 
 await test('only words hold up a deletion, and only words are reported when their component is gone', async () => {
-  for (const [change, hasWords] of [[{ text: 'ship on Monday!' }, true], [{ likes: 9, tags: ['new'], name: 'b' }, false]] as [Fields, boolean][]) {
+  for (const [change, hasWords] of [
+    [{ text: 'ship on Monday!' }, true],
+    [{ likes: 9, tags: ['new'], name: 'b' }, false],
+  ] as [Fields, boolean][]) {
     for (const option of hasWords ? [merge, undefined] : [merge]) {
       const [deleter, writer] = [await open(option), await open(option)]
       deleter.canvas.removeEntity('n')
@@ -88,7 +129,10 @@ await test('only words hold up a deletion, and only words are reported when thei
       await writer.set(key, change)
       await writer.comeBack({ [key]: { _exists: false } })
       for (const tab of [deleter, writer]) await tab.settle()
-      assert.deepEqual([!!deleter.room.state[key], writer.events.map(({ rule, words }) => [rule, words])], [hasWords, hasWords ? [['deleted', change.text]] : []])
+      assert.deepEqual(
+        [!!deleter.room.state[key], writer.events.map(({ rule, words }) => [rule, words])],
+        [hasWords, hasWords ? [['deleted', change.text]] : []],
+      )
     }
   }
 })
@@ -140,8 +184,16 @@ await test('a guarded text goes on after the room has rewritten or refused an ea
       await tab.set(key, { text })
       await pass(100)
     }
-    const [first] = tab.sent.splice(tab.sent.findIndex(({ documentPatches }) => documentPatches), 1)
-    const refusal = { type: 'ack', messageId: first.messageId, timestamp: tab.room.timestamp, refused: [{ key, field: 'text', rule: 'filter' }] }
+    const [first] = tab.sent.splice(
+      tab.sent.findIndex(({ documentPatches }) => documentPatches),
+      1,
+    )
+    const refusal = {
+      type: 'ack',
+      messageId: first.messageId,
+      timestamp: tab.room.timestamp,
+      refused: [{ key, field: 'text', rule: 'filter' }],
+    }
     tab.hear({ ...(applied.length > 0 ? tab.room.receive({ ...first, documentPatches: applied }) : refusal), applied })
     await tab.settle()
     assert.deepEqual([tab.room.state[key]!.text, tab.events], ['do it', []])
@@ -158,20 +210,36 @@ await test('the moves of a drag have no condition once the text before them is a
     await pass(100)
     tab.hear(tab.room.receive(edits()[likes]))
   }
-  assert.deepEqual(edits().map(({ after }) => after !== undefined), [false, true, false, false, false])
+  assert.deepEqual(
+    edits().map(({ after }) => after !== undefined),
+    [false, true, false, false, false],
+  )
 })
 
 await test("an edit does not overtake a stale one of its tab behind another tab's edit that the room has", async () => {
   const tab = await open(merge)
   await tab.set(key, { text: 'ship on Monday now' })
   await pass(100)
-  const other = { tab: 'other', number: 1, time: Date.now(), madeAt: 1, versions: {}, patch: { [key]: { likes: 6 } }, bases: { [key]: { likes: 5 } } }
+  const other = {
+    tab: 'other',
+    number: 1,
+    time: Date.now(),
+    madeAt: 1,
+    versions: {},
+    patch: { [key]: { likes: 6 } },
+    bases: { [key]: { likes: 5 } },
+  }
   tab.room.receive({ type: 'patch', messageId: 'other.1', documentPatches: [{ [key]: { likes: 6, text: 'sail on Monday' } }] })
   tab.client.pending.adopt([other])
   tab.client.flush()
   await tab.set(key, { name: 'b' })
   await pass(100)
-  tab.hear({ type: 'patch', clientId: 'other', documentPatches: [{ [key]: { likes: 6, text: 'sail on Monday' } }], timestamp: tab.room.timestamp })
+  tab.hear({
+    type: 'patch',
+    clientId: 'other',
+    documentPatches: [{ [key]: { likes: 6, text: 'sail on Monday' } }],
+    timestamp: tab.room.timestamp,
+  })
   await tab.settle()
   assert.deepEqual(tab.room.state[key], { _exists: true, ...stored, likes: 6, name: 'b', text: 'sail on Monday now' })
 })
@@ -184,18 +252,63 @@ await test('a stored edit whose field a migration renames overwrites nothing', a
   await tab.client.close()
   room.write({ [key]: { text: 'theirs' } })
   const migrations = [{ name: 'v1', upgrade: ({ text, ...rest }: Fields) => ({ ...rest, body: text }) }]
-  const next = await member(room, { note: defineCanvasComponent({ name: 'note', sync: 'document', migrations }, { body: field.string() }) }, { user: 'ada' }, browser)
+  const next = await member(
+    room,
+    { note: defineCanvasComponent({ name: 'note', sync: 'document', migrations }, { body: field.string() }) },
+    { user: 'ada' },
+    browser,
+  )
   assert.deepEqual([await next.settle(), next.events.map(({ words }) => words)], [[], ['mine']])
 })
 
-await test('two pages that create one component merge it', async () => {
-  const tab = await open(merge)
+await test('two pages that add one component to an entity merge it', async () => {
+  const pin = defineCanvasComponent({ name: 'pin', sync: 'document' }, { x: field.uint8() })
+  const tab = await member(new StandInRoom({ 'm/pin': { _exists: true, x: 1 } }), { ...build, pin }, { merge })
+  tab.frame()
   tab.canvas.add({ 'm/note': { likes: 1, tags: ['mine'] } })
   tab.frame()
   await tab.comeBack({ 'm/note': { _exists: true, text: 'Theirs', likes: 1, tags: ['theirs'] } })
   await tab.settle()
   const { text, likes, tags } = tab.room.state['m/note']!
   assert.deepEqual([text, likes, tags, tab.events], ['Theirs', 2, ['theirs', 'mine'], []])
+})
+
+for (const way of ['offline', 'on its way', 'before the screen shows it', 'in a refused edit']) {
+  await test(`an undo leaves the elements alone that another user has added or removed too, ${way}`, async () => {
+    const tab = await open(merge)
+    const theirs = { [key]: { tags: ['both'] } }
+    const refused = way === 'in a refused edit'
+    tab.frame()
+    if (way === 'offline') tab.client.connection.stop()
+    if (way === 'before the screen shows it') tab.others(theirs)
+    tab.canvas.set(key, { tags: refused ? ['both'] : ['both', 'mine'] })
+    tab.frame()
+    await pass(50)
+    if (way === 'offline') await tab.comeBack(theirs)
+    if (way === 'on its way' || refused) tab.others(theirs)
+    if (refused) await tab.refuse([{ key, rule: 'role' }])
+    await tab.settle()
+    await tab.undo()
+    await tab.settle()
+    assert.deepEqual(tab.room.state[key]!.tags, ['both'])
+    await tab.undo('redo')
+    await tab.settle()
+    assert.deepEqual(tab.room.state[key]!.tags, refused ? ['both'] : ['both', 'mine'])
+  })
+}
+
+await test("a deletion that is held up does not report the field's default as the user's words", async () => {
+  const frame = defineCanvasComponent({ name: 'frame', sync: 'document' }, { title: field.string().default('Frame') })
+  const tab = await member(new StandInRoom({ 'f/frame': { _exists: true, title: 'Sprint' } }), { frame }, {})
+  tab.frame()
+  tab.canvas.removeEntity('f')
+  tab.frame()
+  await tab.comeBack({ 'f/frame': { title: 'Sprint goals' } })
+  await tab.settle()
+  assert.deepEqual(
+    tab.events.map(({ rule, words }) => [rule, words]),
+    [['conflict', '']],
+  )
 })
 
 await test('a logout merges by the rules of the page that has made the edit', async () => {
@@ -205,10 +318,19 @@ await test('a logout merges by the rules of the page that has made the edit', as
   await tab.client.close()
   const missed = { [key]: { likes: 8, cells: [0.1, 0, 2, 0] } }
   const timestamp = tab.room.write(missed)
-  const left = sendUnsent(tab.client.persistence.platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: (room) => token(room, true, 'ada') })
+  const left = sendUnsent(tab.client.persistence.platform, {
+    url: 'ws://127.0.0.1/',
+    user: 'ada',
+    getToken: (room) => token(room, true, 'ada'),
+  })
   await pass(0)
   tab.fire('open')
-  for (const message of [{ type: 'session', canWrite: true, conditions: true }, { type: 'patch', clientId: '', documentPatches: [missed] }, { type: 'synced' }]) tab.hear({ ...message, timestamp })
+  for (const message of [
+    { type: 'session', canWrite: true, conditions: true },
+    { type: 'patch', clientId: '', documentPatches: [missed] },
+    { type: 'synced' },
+  ])
+    tab.hear({ ...message, timestamp })
   await tab.settle()
   assert.deepEqual([await left, tab.room.state[key]!.likes, tab.room.state[key]!.cells], [[], 9, [0.1, 1, 2, 0]])
 })
@@ -260,3 +382,26 @@ await test('fifty pages that each add 1 within a second reach 50 within ten seco
   assert.equal(room.state[key]!.likes, 50)
   assert.ok(attempts <= 10 * tabs.length, `${attempts} edits`)
 })
+
+for (const [what, isWhole, text, isKept] of [
+  ['words', true, 'their words', true],
+  ['no words', true, '', false],
+  ['words', false, 'their words', false],
+] as const) {
+  await test(`a new component with ${what} ${isKept ? 'holds' : 'does not hold'} up the deletion of ${isWhole ? 'its entity' : 'another component'}`, async () => {
+    const place = defineCanvasComponent({ name: 'place', sync: 'document' }, { x: field.uint8() })
+    const remark = defineCanvasComponent({ name: 'remark', sync: 'document' }, { text: field.string() })
+    const tab = await member(
+      new StandInRoom({ [key]: { _exists: true, ...stored }, 'n/place': { _exists: true, x: 1 } }),
+      { ...build, place, remark },
+      { merge },
+    )
+    tab.client.connection.stop()
+    if (isWhole) tab.canvas.removeEntity('n')
+    else tab.canvas.removeComponent('n/place')
+    tab.frame()
+    await tab.comeBack({ 'n/remark': { _exists: true, text } })
+    await tab.settle()
+    assert.deepEqual([!!tab.room.state['n/place'], tab.events.map(({ rule }) => rule)], [isKept, isKept ? ['conflict'] : []])
+  })
+}

@@ -1,12 +1,12 @@
 // The browser module when its storage fails or fills up, and when its work must leave without its tab.
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
-import { maxStoredCopies } from '../../../npm/src/browser/boards'
-import { openClients } from '../../../npm/src/browser/client'
-import { deleteStored, listUnsent, sendUnsent } from '../../../npm/src/browser/unsent'
-import { joinedTab, newBrowser, openTab, pass } from './browser/bench'
-import { clock } from './browser/clock'
-import { token } from './site/site'
+import { maxStoredCopies } from '../boards'
+import { openClients } from '../open-clients'
+import { deleteStored, listUnsent, sendUnsent } from '../unsent'
+import { joinedTab, newBrowser, openTab, pass } from './bench'
+import { clock } from '../../../../integration/judge/src/browser/clock'
+import { token } from '../../../../integration/judge/src/site/site'
 
 const note = 'title/Note'
 const never = () => new Promise<never>(() => {})
@@ -88,11 +88,18 @@ await test('a logout hears of a storage that hangs or fails, but not of one that
   const { platform } = tab.client.persistence
   const hanging = { ...(await platform.disk()), firstKey: never, write: never }
   for (const disk of [never, () => Promise.resolve(hanging), () => Promise.reject(new DOMException('lost', 'UnknownError'))]) {
-    const [unsent] = await Promise.all([listUnsent({ ...platform, disk }, 'ada'), assert.rejects(deleteStored({ ...platform, disk }, 'users/ada/'), /may still hold/), pass(6000)])
-    assert.deepEqual(unsent.map(({ room }) => room), [''])
+    const [unsent] = await Promise.all([
+      listUnsent({ ...platform, disk }, 'ada'),
+      assert.rejects(deleteStored({ ...platform, disk }, { user: 'ada' }), /may still hold/),
+      pass(6000),
+    ])
+    assert.deepEqual(
+      unsent.map(({ room }) => room),
+      [''],
+    )
   }
-  await deleteStored({ ...platform, disk: () => Promise.reject(new DOMException('denied', 'SecurityError')) }, 'users/ada/')
-  await deleteStored(platform, 'users/ada/')
+  await deleteStored({ ...platform, disk: () => Promise.reject(new DOMException('denied', 'SecurityError')) }, { user: 'ada' })
+  await deleteStored(platform, { user: 'ada' })
   assert.deepEqual(await listUnsent(platform, 'ada'), [])
 })
 
@@ -143,16 +150,25 @@ for (const kept of [['board', 'newer'], []]) {
     const working = { ...disk }
     const tab = await joinedTab({ browser })
     disk.write = async (writes) => {
-      if (writes.some(([, value]) => value) && (await storedBoards(browser)).length > kept.length) throw new DOMException('full', 'QuotaExceededError')
+      if (writes.some(([, value]) => value) && (await storedBoards(browser)).length > kept.length)
+        throw new DOMException('full', 'QuotaExceededError')
       return working.write(writes)
     }
     await tab.set(note, { x: 5 })
     await pass(3000)
-    assert.deepEqual([tab.client.state.persistent, await storedBoards(browser), (await disk.read('users/ada/board/edits/')).length], [true, kept, 1])
+    assert.deepEqual(
+      [tab.client.state.persistent, await storedBoards(browser), (await disk.read('users/ada/board/edits/')).length],
+      [true, kept, 1],
+    )
   })
 }
 
-for (const [why, greeting, change] of [['', {}, {}], ['no-access', { canWrite: false }, {}], ['other-user', { subject: 'bob' }, {}], ['conflict', {}, { _version: 'next' }]] as const) {
+for (const [why, greeting, change] of [
+  ['', {}, {}],
+  ['no-access', { canWrite: false }, {}],
+  ['other-user', { subject: 'bob' }, {}],
+  ['conflict', {}, { _version: 'next' }],
+] as const) {
   await test(`the work of a closed board is ${why ? `kept: ${why}` : 'sent under its own id'}`, async () => {
     const tab = await visit(newBrowser(), 'board', true)
     const { platform } = tab.client.persistence
@@ -171,15 +187,27 @@ for (const [why, greeting, change] of [['', {}, {}], ['no-access', { canWrite: f
 }
 
 await test('work that could not be stored is listed too', async () => {
-  const tab = await openTab({ browser: { ...newBrowser(), disk: () => Promise.reject(new DOMException('denied', 'SecurityError')) }, early: { 'early/Note': {} } })
-  assert.deepEqual((await listUnsent(tab.client.persistence.platform, 'ada')).map(({ room }) => room), ['board'])
+  const tab = await openTab({
+    browser: { ...newBrowser(), disk: () => Promise.reject(new DOMException('denied', 'SecurityError')) },
+    early: { 'early/Note': {} },
+  })
+  assert.deepEqual(
+    (await listUnsent(tab.client.persistence.platform, 'ada')).map(({ room }) => room),
+    ['board'],
+  )
 })
 
 await test('a storage that fails to open is not taken for empty', async () => {
   const tab = await visit(newBrowser(), 'board', true)
   const platform = { ...tab.client.persistence.platform, disk: () => Promise.reject(new DOMException('lost', 'UnknownError')) }
-  for (const unsent of [await listUnsent(platform, 'ada'), await sendUnsent(platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: () => null })]) {
-    assert.deepEqual(unsent.map(({ user, room, problem }) => [user, room, problem?.split(':')[0]]), [['ada', '', 'storage']])
+  for (const unsent of [
+    await listUnsent(platform, 'ada'),
+    await sendUnsent(platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: () => null }),
+  ]) {
+    assert.deepEqual(
+      unsent.map(({ user, room, problem }) => [user, room, problem?.split(':')[0]]),
+      [['ada', '', 'storage']],
+    )
   }
 })
 
@@ -191,5 +219,8 @@ await test('work that is done while other work is sent counts as unsent', async 
   await pass(0)
   await open.set(note, { x: 5 })
   first.end(1006)
-  assert.deepEqual((await left).map(({ room }) => room), ['first', 'board'])
+  assert.deepEqual(
+    (await left).map(({ room }) => room),
+    ['first', 'board'],
+  )
 })

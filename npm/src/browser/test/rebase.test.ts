@@ -3,27 +3,35 @@ import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
 import { defineCanvasComponent } from '@woven-ecs/canvas-store'
 import { field } from '@woven-ecs/core'
-import { mapCaret } from '../../../npm/src/browser/merge'
-import { listUnsent, sendUnsent } from '../../../npm/src/browser/unsent'
-import { components, template } from './app'
-import { newBrowser, openTab, pass } from './browser/bench'
-import { clock } from './browser/clock'
-import { member } from './browser/member'
-import { StandInRoom } from './browser/room'
-import { Random } from './random'
-import { token } from './site/site'
-import type { Frame } from './site/site'
-import type { Patch } from './view'
+import { mapCaret } from '../merge'
+import { listUnsent, sendUnsent } from '../unsent'
+import { components, template } from '../../../../integration/judge/src/app'
+import { newBrowser, openTab, pass } from './bench'
+import { clock } from '../../../../integration/judge/src/browser/clock'
+import { member } from './member'
+import { StandInRoom } from '../../../../integration/judge/src/browser/room'
+import { Random } from '../../../../integration/judge/src/random'
+import { token } from '../../../../integration/judge/src/site/site'
+import type { Frame } from '../../../../integration/judge/src/site/site'
+import type { Patch } from '../../../../integration/judge/src/view'
 
 const build = {
   ...components,
   text: defineCanvasComponent({ name: 'text', sync: 'document' }, { content: field.string().max(10_000) }),
-  block: defineCanvasComponent({ name: 'block', sync: 'document' }, { parentId: field.ref(), position: field.tuple(field.float64(), 2), tag: field.string().max(16) }),
+  block: defineCanvasComponent(
+    { name: 'block', sync: 'document' },
+    { parentId: field.ref(), position: field.tuple(field.float64(), 2), tag: field.string().max(16) },
+  ),
   held: defineCanvasComponent({ name: 'held', sync: 'ephemeral' }, { sessionId: field.string().max(36) }),
 }
 const note = 'title/Note'
 const says = (content: string): Patch => ({ 'n/text': { content } })
-const board: Patch = { ...template, 'n/text': { _exists: true, content: 'one two' }, 'n/block': { _exists: true, parentId: null, position: [1, 1] }, 'f/block': { _exists: true, tag: 'frame', position: [100, 100] } }
+const board: Patch = {
+  ...template,
+  'n/text': { _exists: true, content: 'one two' },
+  'n/block': { _exists: true, parentId: null, position: [1, 1] },
+  'f/block': { _exists: true, tag: 'frame', position: [100, 100] },
+}
 
 /** Opens a tab whose option `editor` has none of the editor's members. */
 async function editorTab(browser = newBrowser(), room = new StandInRoom(board)) {
@@ -36,11 +44,20 @@ const told = ({ events }: { events: Record<string, unknown>[] }) => events.map((
 
 /** Begins a logout that joins the room of a closed tab. */
 async function logOut({ client, room, fire, hear }: Awaited<ReturnType<typeof editorTab>>, missed: Patch = {}, conditions = true) {
-  const left = sendUnsent(client.persistence.platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: (room) => token(room, true, 'ada') })
+  const left = sendUnsent(client.persistence.platform, {
+    url: 'ws://127.0.0.1/',
+    user: 'ada',
+    getToken: (room) => token(room, true, 'ada'),
+  })
   const timestamp = room.write(missed)
   await pass(0)
   fire('open')
-  for (const message of [{ type: 'session', canWrite: true, conditions }, { type: 'patch', clientId: '', documentPatches: [missed] }, { type: 'synced' }]) hear({ ...message, timestamp })
+  for (const message of [
+    { type: 'session', canWrite: true, conditions },
+    { type: 'patch', clientId: '', documentPatches: [missed] },
+    { type: 'synced' },
+  ])
+    hear({ ...message, timestamp })
   return { left }
 }
 
@@ -130,7 +147,10 @@ await test('typing that another tab has sent meanwhile is not doubled', async ()
     await tab.type('one two hello')
     await tab.comeBack()
     await tab.settle()
-    assert.deepEqual([tab.shows(), tab.events.length, tab.client.state.status], isSealed ? ['one two hello', 0, 'saved'] : ['one two he', 1, 'saved'])
+    assert.deepEqual(
+      [tab.shows(), tab.events.length, tab.client.state.status],
+      isSealed ? ['one two hello', 0, 'saved'] : ['one two he', 1, 'saved'],
+    )
     if (!isSealed) assert.match(String(tab.events[0].words), /hello/)
   }
 })
@@ -162,7 +182,8 @@ await test('without conditions on the server, a text waits with an error until t
   assert.match(String(tab.events[0].error), /no conditional edits/)
   await pass(2000)
   assert.ok(tab.sent.some(({ type }) => type === 'reconnect'))
-  for (const message of [{ type: 'session', canWrite: true, conditions: true }, { type: 'synced' }]) tab.hear({ ...message, timestamp: tab.room.timestamp })
+  for (const message of [{ type: 'session', canWrite: true, conditions: true }, { type: 'synced' }])
+    tab.hear({ ...message, timestamp: tab.room.timestamp })
   assert.deepEqual([await tab.answer(), tab.client.state.status, tab.events.length], [[says('one two three')], 'saved', 1])
 })
 
@@ -184,7 +205,8 @@ await test('an ack that contradicts the confirmed state has the document fetched
     await tab.answer()
     assert.equal(tab.sent.splice(0).find(({ type }) => type === 'reconnect')!.lastTimestamp, 0)
     const document = { ...board, 'n/text': { _exists: true, content: isCured ? 'ONE two' : 'one two' } }
-    for (const message of [{ type: 'patch', clientId: '', documentPatches: [document] }, { type: 'synced' }]) tab.hear({ ...message, timestamp: tab.room.timestamp })
+    for (const message of [{ type: 'patch', clientId: '', documentPatches: [document] }, { type: 'synced' }])
+      tab.hear({ ...message, timestamp: tab.room.timestamp })
     assert.deepEqual([await tab.settle(), told(tab)], isCured ? [[says('ONE two!')], []] : [[], [['conflict', 'one two!']]])
     assert.equal(tab.client.state.status, 'saved')
   }
@@ -202,13 +224,19 @@ await test('the edits that release 0.10 has merged after sending them are sent i
     if (hasArrived) room.receive({ type: 'patch', messageId: 'old.1', documentPatches: [says('one two t')] })
     const tab = await member(room, build, { editor: {} }, browser)
     await tab.settle()
-    assert.deepEqual([room.state['n/text']!.content, tab.events.flatMap(({ words }) => words ?? [])], ['ONE two three', ['A lost sentence']])
+    assert.deepEqual(
+      [room.state['n/text']!.content, tab.events.flatMap(({ words }) => words ?? [])],
+      ['ONE two three', ['A lost sentence']],
+    )
   }
 })
 
 for (const line of ['is cut', 'is dead']) {
   await test(`someone else's words do not continue the user's if the line ${line}`, async () => {
-    for (const [mine, theirs] of [['15', '150'], ['150', '15']]) {
+    for (const [mine, theirs] of [
+      ['15', '150'],
+      ['150', '15'],
+    ]) {
       const tab = await editorTab()
       if (line === 'is cut') tab.client.connection.stop()
       await tab.type(`one two ${mine}`)
@@ -227,11 +255,33 @@ function deliver(room: StandInRoom, writer: Hearer, edit: Frame, send = (arrive:
   return (page: Hearer) => (page === writer || !('applied' in ack)) && send(() => page.hear(page === writer ? ack : broadcast))
 }
 
-const inEnglish = { name: 'words', first: ' team blue wanx\bts this and that too', second: ' goals for marz\bch, april and may', text: 'one team blue wants this and that too two goals for march, april and may' }
-const inSentences = { name: 'sentences', first: '. Call Ada, then Bob. Ask', second: ' days. Ship it! Rest.', text: 'one. Call Ada, then Bob. Ask two days. Ship it! Rest.' }
-const inChinese = { name: 'Chinese', first: '明天开会，讨论预算。', second: '请带茶和水，谢谢。', text: 'one明天开会，讨论预算。 two请带茶和水，谢谢。' }
+const inEnglish = {
+  name: 'words',
+  first: ' team blue wanx\bts this and that too',
+  second: ' goals for marz\bch, april and may',
+  text: 'one team blue wants this and that too two goals for march, april and may',
+}
+const inSentences = {
+  name: 'sentences',
+  first: '. Call Ada, then Bob. Ask',
+  second: ' days. Ship it! Rest.',
+  text: 'one. Call Ada, then Bob. Ask two days. Ship it! Rest.',
+}
+const inChinese = {
+  name: 'Chinese',
+  first: '明天开会，讨论预算。',
+  second: '请带茶和水，谢谢。',
+  text: 'one明天开会，讨论预算。 two请带茶和水，谢谢。',
+}
 
-for (const [delay, seeds, { name, first, second, text }] of [[0, 10, inEnglish], [20, 10, inEnglish], [80, 10, inEnglish], [250, 10, inEnglish], [80, 3, inSentences], [80, 3, inChinese]] as const) {
+for (const [delay, seeds, { name, first, second, text }] of [
+  [0, 10, inEnglish],
+  [20, 10, inEnglish],
+  [80, 10, inEnglish],
+  [250, 10, inEnglish],
+  [80, 3, inSentences],
+  [80, 3, inChinese],
+] as const) {
   await test(`two pages that type ${name} in one text at once lose no letter, ${delay} ms from the room`, async () => {
     for (let seed = 0; seed < seeds; seed++) {
       const random = new Random(seed)
@@ -299,22 +349,41 @@ for (const [base, a, b, both] of [
   ['Vote:', ' yes', ' yes', 'Vote: yes'],
 ]) {
   await test(`two additions that cross on their way both stay whole: ${JSON.stringify(both)}`, async () => {
-    for (const texts of [[base + a, base + b], [base + b, base + a]]) assert.deepEqual(await crossingWrites(base, texts), [[both, 'saved'], [both, 'saved']])
+    for (const texts of [
+      [base + a, base + b],
+      [base + b, base + a],
+    ])
+      assert.deepEqual(await crossingWrites(base, texts), [
+        [both, 'saved'],
+        [both, 'saved'],
+      ])
   })
 }
 
 await test('of two additions before old words that cross on their way, the later one is handed back', async () => {
-  for (const [first, second] of [['It is not ready', 'It is not yet ready'], ['It is not yet ready', 'It is not ready']])
-    assert.deepEqual(await crossingWrites('It is ready', [first, second]), [[first, 'saved'], [first, 'saved', second]])
+  for (const [first, second] of [
+    ['It is not ready', 'It is not yet ready'],
+    ['It is not yet ready', 'It is not ready'],
+  ])
+    assert.deepEqual(await crossingWrites('It is ready', [first, second]), [
+      [first, 'saved'],
+      [first, 'saved', second],
+    ])
 })
 
 await test('words that overlap, or whose note is gone, come in an event', async () => {
-  for (const [missed, rule, words] of [[says('one six'), 'conflict', 'one three'], [{ 'n/text': { _exists: false } }, 'deleted', 'one three']] as const) {
+  for (const [missed, rule, words] of [
+    [says('one six'), 'conflict', 'one three'],
+    [{ 'n/text': { _exists: false } }, 'deleted', 'one three'],
+  ] as const) {
     const tab = await editorTab()
     for (const text of ['one th', 'one three']) await tab.type(text)
     await tab.comeBack(missed)
     await tab.settle()
-    assert.deepEqual(tab.events.map((event) => [event.key, event.rule, event.words]), [['n/text', rule, words]])
+    assert.deepEqual(
+      tab.events.map((event) => [event.key, event.rule, event.words]),
+      [['n/text', rule, words]],
+    )
   }
 })
 
@@ -370,20 +439,42 @@ for (const isOpen of [false, true]) {
     await tab.answer()
     await pass(200)
     for (const result of [await left, await logOutAgain()])
-      assert.deepEqual(result.map(({ room, problem, lostWords }) => [room, problem?.split(':')[0], lostWords?.map(({ rule, words }) => [rule, words])]), [['board', 'refused', [['conflict', 'one mine']]]])
+      assert.deepEqual(
+        result.map(({ room, problem, lostWords }) => [room, problem?.split(':')[0], lostWords?.map(({ rule, words }) => [rule, words])]),
+        [['board', 'refused', [['conflict', 'one mine']]]],
+      )
     const { events } = other ?? (await openTab({ build, browser }, { editor: null, user: 'ada' }))
     await pass(4000)
     assert.deepEqual([events.map(({ words }) => words), await listUnsent(platform, 'ada')], [['one mine'], []])
   })
 }
 
+await test('the list of unsent work has the last form of each typed text', async () => {
+  const tab = await editorTab(newBrowser())
+  const words = async () => (await listUnsent(tab.client.persistence.platform, 'ada', true)).flatMap(({ words = [] }) => words)
+  tab.client.connection.stop()
+  for (const text of ['one mine', 'one mine too']) {
+    await tab.type(text)
+    assert.deepEqual(await words(), [text])
+  }
+})
+
 await test("a refusal of a text has the user's words once, and a refusal of something else has none", async () => {
   const tab = await editorTab()
   await tab.type('<p>one two mine</p>')
-  const refused = [{ key: 'n/text', field: 'content', rule: 'html' }, { key: 'n/text', field: 'fontSize', rule: 'role' }, { key: 'n/text', field: 'content', rule: 'role' }, { key: 'n/text', rule: 'role' }, { key: 'n/block', rule: 'role' }]
+  const refused = [
+    { key: 'n/text', field: 'content', rule: 'html' },
+    { key: 'n/text', field: 'fontSize', rule: 'role' },
+    { key: 'n/text', field: 'content', rule: 'role' },
+    { key: 'n/text', rule: 'role' },
+    { key: 'n/block', rule: 'role' },
+  ]
   tab.client.flush() // as `saved` does, which does not wait for the user's pause
   await tab.refuse(refused)
-  assert.deepEqual(tab.events.map(({ words }) => words), [undefined, undefined, 'one two mine', undefined, undefined])
+  assert.deepEqual(
+    tab.events.map(({ words }) => words),
+    [undefined, undefined, 'one two mine', undefined, undefined],
+  )
 })
 
 await test('a sentence that is typed into a text which the user may not change comes back whole, once, with the reason', async () => {
@@ -413,7 +504,8 @@ for (const sender of ['the page', 'a logout']) {
     if (sender === 'the page') await tab.comeBack(says('one two three'))
     else await tab.client.close().then(() => logOut(tab, says('one two three')))
     assert.deepEqual(await tab.settle(), [{ 'f/block': { _exists: false }, 'n/block': { parentId: null, position: [101, 101] } }])
-    if (sender === 'the page') assert.deepEqual([tab.shows(), tab.events.map(({ values }) => values)], ['one two three', [{ _exists: false }]])
+    if (sender === 'the page')
+      assert.deepEqual([tab.shows(), tab.events.map(({ values }) => values)], ['one two three', [{ _exists: false }]])
   })
 }
 
@@ -465,7 +557,10 @@ for (const isOnline of [true, false]) {
     await tab.undo()
     if (!isOnline) await tab.comeBack({ 'new/text': { content: 'Mine theirs' } })
     await tab.settle()
-    assert.deepEqual([String(tab.room.state['new/text']?.content).trim(), !!tab.room.state['new/block'], told(tab)], ['theirs', true, [['conflict', '']]])
+    assert.deepEqual(
+      [String(tab.room.state['new/text']?.content).trim(), !!tab.room.state['new/block'], told(tab)],
+      ['theirs', true, [['conflict', '']]],
+    )
   })
 }
 
@@ -506,7 +601,10 @@ for (const line of ['is cut', 'is dead']) {
       await tab.set(note, { y: 7 })
       await tab.comeBack({ [note]: { x: 9, text: 'new' }, 'line/Stroke': { x: 9 } })
       const sent = await tab.answer()
-      assert.deepEqual([sent.flatMap((patch) => Object.values(patch).flatMap(Object.keys)).filter((name) => name !== 'y'), sent.at(-1)], [[], { [note]: { y: 7 } }])
+      assert.deepEqual(
+        [sent.flatMap((patch) => Object.values(patch).flatMap(Object.keys)).filter((name) => name !== 'y'), sent.at(-1)],
+        [[], { [note]: { y: 7 } }],
+      )
     }
   })
 }
@@ -544,7 +642,12 @@ await test('a shape stays where it was when its frame goes', async () => {
 
 await test('a hidden tab gives up its holds, and takes back those that are still free', async () => {
   const tab = await editorTab()
-  const holds = () => tab.sent.splice(0).flatMap(({ ephemeralPatches = [] }) => ephemeralPatches.flatMap((patch) => Object.entries(patch).map(([key, { _exists }]) => `${key} ${String(_exists)}`)))
+  const holds = () =>
+    tab.sent
+      .splice(0)
+      .flatMap(({ ephemeralPatches = [] }) =>
+        ephemeralPatches.flatMap((patch) => Object.entries(patch).map(([key, { _exists }]) => `${key} ${String(_exists)}`)),
+      )
   for (const key of ['n/held', 'f/held']) tab.canvas.add({ [key]: { sessionId: 'mine' } })
   tab.frame()
   await pass(50)
@@ -589,7 +692,84 @@ for (const where of ['sending', 'receiving', 'a frame'] as const) {
       await tab.answer()
     }
     assert.deepEqual([tab.client.state.status, tab.client.state.failing], ['saving', true])
-    assert.deepEqual(tab.events.filter(({ error }) => error).map(({ key, error }) => [key, /reload the page.*a method is missing/.test(String(error))]), [['', true]])
+    assert.deepEqual(
+      tab.events.filter(({ error }) => error).map(({ key, error }) => [key, /reload the page.*a method is missing/.test(String(error))]),
+      [['', true]],
+    )
     await assert.rejects(tab.client.saved(), /exception in the browser module/)
+  })
+}
+
+/** The components of an image in Woven Canvas 2.1. */
+const croppable = {
+  ...build,
+  block: defineCanvasComponent({ name: 'block', sync: 'document' }, { size: field.tuple(field.float64(), 2) }),
+  image: defineCanvasComponent({ name: 'image', sync: 'document' }, { crop: field.tuple(field.float64(), 4).default([0, 0, 1, 1]) }),
+}
+
+async function photoTab() {
+  const room = new StandInRoom({
+    ...template,
+    'p/block': { _exists: true, size: [400, 200] },
+    'p/image': { _exists: true, crop: [0, 0, 0.5, 1] },
+  })
+  const tab = await member(room, croppable, { editor: {} })
+  return { ...tab, stored: () => [room.state['p/block']!.size, room.state['p/image']!.crop] }
+}
+
+const croppedByOthers = { 'p/block': { size: [200, 200] }, 'p/image': { crop: [0, 0, 0.25, 1] } }
+
+for (const [what, key, fields, result] of [
+  [
+    'resize',
+    'p/block',
+    { size: [800, 400] },
+    [
+      [800, 400],
+      [0, 0, 0.5, 1],
+    ],
+  ],
+  [
+    'slide',
+    'p/image',
+    { crop: [0.5, 0, 1, 1] },
+    [
+      [400, 200],
+      [0.5, 0, 1, 1],
+    ],
+  ],
+] as const) {
+  await test(`a ${what} of an image that crosses someone else's crop does not distort it`, async () => {
+    const tab = await photoTab()
+    tab.client.connection.stop()
+    await tab.set(key, structuredClone(fields))
+    await tab.comeBack(croppedByOthers)
+    await tab.settle()
+    assert.deepEqual(tab.stored(), result)
+  })
+
+  await test(`a ${what} of an image that was undone offline leaves someone else's crop`, async () => {
+    const tab = await photoTab()
+    tab.client.connection.stop()
+    await tab.set(key, structuredClone(fields))
+    await tab.undo()
+    await tab.comeBack(croppedByOthers)
+    await tab.settle()
+    assert.deepEqual(tab.stored(), [
+      [200, 200],
+      [0, 0, 0.25, 1],
+    ])
+  })
+
+  await test(`the undo of a ${what} after someone else's crop does not distort the image`, async () => {
+    const tab = await photoTab()
+    await tab.set(key, structuredClone(fields))
+    await tab.settle()
+    tab.frame()
+    tab.others(croppedByOthers)
+    await tab.undo()
+    await tab.settle()
+    const [[width, height], [left, , right]] = tab.stored() as number[][]
+    assert.equal(width / height / (right - left), 4)
   })
 }

@@ -2,20 +2,21 @@
 import assert from 'node:assert/strict'
 import { resolveObjectURL } from 'node:buffer'
 import { beforeEach, test } from 'node:test'
-import { openClients } from '../../../npm/src/browser/client'
-import { FileCache, maxCachedBytes } from '../../../npm/src/browser/files/cache'
-import { createFilesApi } from '../../../npm/src/browser/files/api'
-import type { HttpRequest, HttpResponse } from '../../../npm/src/browser/files/http'
-import { urlOf } from '../../../npm/src/browser/files/urls'
-import { listUnsent, sendUnsent } from '../../../npm/src/browser/unsent'
-import { template } from './app'
-import { newBrowser, openTab, pass } from './browser/bench'
-import { clock } from './browser/clock'
-import { memoryDisk } from './browser/module'
-import { token } from './site/site'
+import { openClients } from '../open-clients'
+import { FileCache, maxCachedBytes } from '../files/cache'
+import { createFilesApi } from '../files/api'
+import type { HttpRequest, HttpResponse } from '../files/http'
+import { urlOf } from '../files/urls'
+import { listUnsent, sendUnsent } from '../unsent'
+import { template } from '../../../../integration/judge/src/app'
+import { newBrowser, openTab, pass } from './bench'
+import { clock } from '../../../../integration/judge/src/browser/clock'
+import { memoryDisk } from '../../../../integration/judge/src/browser/module'
+import { token } from '../../../../integration/judge/src/site/site'
 
 const photo = new Blob(['photo'], { type: 'image/png' })
-const answer = (status: number, headers: Record<string, string> = {}, body = new Blob()) => Promise.resolve<HttpResponse>({ status, body, header: (name) => headers[name] ?? null })
+const answer = (status: number, headers: Record<string, string> = {}, body = new Blob()) =>
+  Promise.resolve<HttpResponse>({ status, body, header: (name) => headers[name] ?? null })
 const silence = ({ signal }: HttpRequest) => new Promise<never>((_, reject) => signal.addEventListener('abort', reject))
 
 /** One browser and the server. */
@@ -130,33 +131,55 @@ await test('an upload that keeps failing is reported, and still resumes', async 
 
 await test('failing storage is reported with its cause, however the server paces the attempts', async () => {
   const tab = await site.open()
-  site.trouble = () => answer(503, { 'Weft-Reason': 'storage_down', 'Retry-After': '5' }, { type: 'text/plain', text: () => Promise.resolve('the storage is down') } as Blob)
+  site.trouble = () =>
+    answer(503, { 'Weft-Reason': 'storage_down', 'Retry-After': '5' }, {
+      type: 'text/plain',
+      text: () => Promise.resolve('the storage is down'),
+    } as Blob)
   void tab.files.put('a', photo)
   await Promise.all([assert.rejects(tab.client.saved(), /storage is down/), tab.stay(35)])
-  assert.deepEqual(tab.events.map(({ file }) => file), ['a'])
+  assert.deepEqual(
+    tab.events.map(({ file }) => file),
+    ['a'],
+  )
 })
 
 for (const [what, isRefused, toPost] of [
-  ["a proxy's answer without CORS headers refuses", true, ({ allowOpaque }: HttpRequest) => (allowOpaque ? answer(0) : Promise.reject(new Error('CORS')))],
+  [
+    "a proxy's answer without CORS headers refuses",
+    true,
+    ({ allowOpaque }: HttpRequest) => (allowOpaque ? answer(0) : Promise.reject(new Error('CORS'))),
+  ],
   ['a line that breaks in long requests keeps', false, () => Promise.reject(new Error('reset'))],
   ['an upload that breaks although Weft is in reach keeps', false, () => answer(405)],
 ] as const) {
   await test(`${what} the file`, async () => {
     const tab = await site.open()
-    site.trouble = (request) => (request.method === 'GET' ? answer(204) : request.method === 'POST' ? toPost(request) : Promise.reject(new Error('no answer')))
+    site.trouble = (request) =>
+      request.method === 'GET' ? answer(204) : request.method === 'POST' ? toPost(request) : Promise.reject(new Error('no answer'))
     void tab.files.put('a', photo)
     await tab.stay(10)
     assert.deepEqual([tab.events.map(({ rule }) => rule), tab.client.state.status], isRefused ? [['fileSize'], 'saved'] : [[], 'saving'])
   })
 }
 
-for (const [status, reason, rule] of [[413, 'file_too_large', 'fileSize'], [413, '', 'fileSize'], [413, 'room_files_full', 'filesFull'], [403, 'read_only', 'readonly'], [404, 'files_off', 'filesOff'], [426, '', 'filesOff']] as const) {
+for (const [status, reason, rule] of [
+  [413, 'file_too_large', 'fileSize'],
+  [413, '', 'fileSize'],
+  [413, 'room_files_full', 'filesFull'],
+  [403, 'read_only', 'readonly'],
+  [404, 'files_off', 'filesOff'],
+  [426, '', 'filesOff'],
+] as const) {
   await test(`the answer ${status} ${reason} refuses a large file before it is sent`, async () => {
     const tab = await site.open()
     site.trouble = () => answer(status, { 'Weft-Reason': reason })
     await assert.rejects(tab.files.put('a', new Blob([new Uint8Array(2 << 20)])), { rule })
     await tab.client.saved()
-    assert.deepEqual([tab.events.map((event) => [event.file, event.rule]), site.requests, await site.keys()], [[['a', rule]], ['GET board/a'], []])
+    assert.deepEqual(
+      [tab.events.map((event) => [event.file, event.rule]), site.requests, await site.keys()],
+      [[['a', rule]], ['GET board/a'], []],
+    )
   })
 }
 
@@ -196,7 +219,10 @@ for (const isDown of [false, true]) {
     tab.hear({ type: 'session', canWrite: true })
     tab.hear({ type: 'synced', timestamp: 1 })
     await tab.stay(5)
-    assert.deepEqual([(await left).map(({ problem }) => problem!.split(':')[0]), site.stored.size, (await site.keys()).length], isDown ? [['upload'], 0, 1] : [[], 1, 0])
+    assert.deepEqual(
+      [(await left).map(({ problem }) => problem!.split(':')[0]), site.stored.size, (await site.keys()).length],
+      isDown ? [['upload'], 0, 1] : [[], 1, 0],
+    )
   })
 }
 
@@ -243,7 +269,8 @@ await test('a page says so if an upload cannot be stored, and sends it all the s
   const tab = await site.open()
   const disk = await site.browser.disk()
   const working = { ...disk }
-  disk.write = (writes) => (writes.some(([key, value]) => value && key.includes('uploads')) ? Promise.reject(new Error('full')) : working.write(writes))
+  disk.write = (writes) =>
+    writes.some(([key, value]) => value && key.includes('uploads')) ? Promise.reject(new Error('full')) : working.write(writes)
   site.trouble = () => answer(502)
   void tab.files.put('a', photo)
   await tab.stay(1)
@@ -271,7 +298,8 @@ await test('a storage that refuses Blobs keeps the bytes of uploads and of the c
   const disk = await site.browser.disk()
   const working = { ...disk }
   const hasBlob = (value: unknown) => value instanceof Blob || (value as { blob?: Blob } | undefined)?.blob
-  disk.write = (writes) => (writes.some(([, value]) => hasBlob(value)) ? Promise.reject(new DOMException('no Blobs', 'UnknownError')) : working.write(writes))
+  disk.write = (writes) =>
+    writes.some(([, value]) => hasBlob(value)) ? Promise.reject(new DOMException('no Blobs', 'UnknownError')) : working.write(writes)
   const first = await site.open()
   first.client.connection.stop()
   void first.files.put('a', photo)
@@ -281,7 +309,8 @@ await test('a storage that refuses Blobs keeps the bytes of uploads and of the c
   await (await site.open()).stay(1)
   const offline = await site.open()
   offline.client.connection.stop()
-  for (const file of [site.stored.get('board/a')!, await offline.files.get('a')]) assert.deepEqual([file.type, await file.text()], ['image/png', 'photo'])
+  for (const file of [site.stored.get('board/a')!, await offline.files.get('a')])
+    assert.deepEqual([file.type, await file.text()], ['image/png', 'photo'])
 })
 
 for (const isStored of [true, false]) {
@@ -296,7 +325,10 @@ for (const isStored of [true, false]) {
     site.trouble = undefined
     await tab.stay(3)
     assert.notEqual(site.stored.get('board/a'), blob)
-    assert.deepEqual([await site.stored.get('board/a')?.text(), tab.events.map(({ rule }) => rule)], isStored ? ['photo', []] : [undefined, ['fileMissing']])
+    assert.deepEqual(
+      [await site.stored.get('board/a')?.text(), tab.events.map(({ rule }) => rule)],
+      isStored ? ['photo', []] : [undefined, ['fileMissing']],
+    )
   })
 }
 
@@ -324,7 +356,8 @@ await test('the browser asks before an unload until a photo has been prepared an
   const write = disk.write.bind(disk)
   let prepare!: (blob: Blob) => void
   let finishWrite!: () => void
-  disk.write = (writes) => (writes[0][0].includes('/uploads/') ? new Promise<void>((resolve) => (finishWrite = resolve)).then(() => write(writes)) : write(writes))
+  disk.write = (writes) =>
+    writes[0][0].includes('/uploads/') ? new Promise<void>((resolve) => (finishWrite = resolve)).then(() => write(writes)) : write(writes)
   void tab.client.files.uploads.put('photo', new Promise((resolve) => (prepare = resolve)))
   for (const step of [() => prepare(photo), () => finishWrite()]) {
     assert.deepEqual([tab.client.state.persistent, tab.unloadAnswers()], [false, [true]])
@@ -332,4 +365,52 @@ await test('the browser asks before an unload until a photo has been prepared an
     await pass(100)
   }
   assert.deepEqual([tab.client.state.unsaved, tab.client.state.persistent, tab.unloadAnswers()], [true, true, []])
+})
+
+await test("a socket outlasts a silence behind the page's own upload, also to another board, but not for ever", async () => {
+  const [uploading, other] = [await site.open(), await site.open({ room: 'other' })]
+  const states = () => [uploading, other].map(({ client }) => client.connection.state)
+  site.trouble = silence
+  void uploading.files.put('a', photo)
+  await pass(20_000)
+  assert.deepEqual(states(), ['joined', 'joined'])
+  await pass(12_000)
+  assert.deepEqual(states(), ['offline', 'offline'])
+})
+
+await test('a socket outlasts a silence behind a download only while that makes progress', async () => {
+  const tab = await site.open()
+  let running!: HttpRequest
+  site.trouble = (request) => silence((running = request))
+  tab.files.get('a').catch(() => {})
+  for (let seconds = 0; seconds < 15; seconds++) await pass(1000).then(() => running.onProgress())
+  assert.equal(tab.client.connection.state, 'joined')
+  await pass(5000)
+  assert.equal(tab.client.connection.state, 'offline')
+})
+
+await test('a paste waits for a copied file whose tab has gone, says so, and gets it at the next visit of its board', async () => {
+  site.stored.set('first/a', photo)
+  const first = await site.open({ room: 'first' })
+  site.trouble = silence
+  void first.client.files.copies.add('a')
+  await pass(0)
+  first.client.connection.stop()
+  await first.client.close()
+  site.trouble = undefined
+  const second = await site.open()
+  second.client.files.uploads.copy('a')
+  await second.stay(45)
+  assert.match(String(second.events.map(({ error }) => error)), /^FileError: .*open the board from which it was copied$/)
+  await site.open({ room: 'first' })
+  await second.stay(11)
+  assert.deepEqual([site.stored.has('board/a'), second.client.state.status], [true, 'saved'])
+})
+
+await test('a paste is refused once the board of its file has turned out to lack it', async () => {
+  const [first, second] = [await site.open({ room: 'first' }), await site.open()]
+  void first.client.files.copies.add('a')
+  second.client.files.uploads.copy('a')
+  await second.stay(5)
+  assert.deepEqual([second.events.map(({ rule }) => rule), first.client.files.isBusy], [['fileMissing'], false])
 })

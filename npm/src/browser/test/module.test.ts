@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
 import { CanvasStore, defineCanvasComponent } from '@woven-ecs/canvas-store'
 import { field } from '@woven-ecs/core'
-import { clearStorage, connect } from '../../../npm/src/browser'
-import { Client } from '../../../npm/src/browser/client'
-import { components, template } from './app'
-import { joinedTab, newBrowser, openTab, pass } from './browser/bench'
-import { clock } from './browser/clock'
-import { promises } from './browser/module'
-import { token } from './site/site'
+import { clearStorage, connect } from '../index'
+import { Client } from '../client'
+import { components, template } from '../../../../integration/judge/src/app'
+import { joinedTab, newBrowser, openTab, pass } from './bench'
+import { clock } from '../../../../integration/judge/src/browser/clock'
+import { promises } from '../../../../integration/judge/src/browser/module'
+import { token } from '../../../../integration/judge/src/site/site'
 
 const note = 'title/Note'
 const withNote = (fields: object) => ({ ...template, [note]: { ...template[note], ...fields } })
@@ -19,7 +19,11 @@ const noToken = { getToken: () => Promise.reject(new Error('no network')) }
 
 /** Connects a tab's closed store again, with the token of a user if there is one. */
 function connectAgain({ store, client }: Tab, user?: string) {
-  return new Client(store, { ...client.options, ...(user ? { getToken: () => token('board', true, user) } : noToken) }, client.persistence.platform)
+  return new Client(
+    store,
+    { ...client.options, ...(user ? { getToken: () => token('board', true, user) } : noToken) },
+    client.persistence.platform,
+  )
 }
 
 /** Lets a user join with a tab's closed store, and leave. It returns the edits that were sent, each of which is acknowledged. */
@@ -52,7 +56,10 @@ await test('saved waits for an edit that no frame has taken, and a refusal snaps
   assert.equal(tab.client.state.status, 'saving')
   tab.ack(2, { applied: [{ [note]: { y: 6 } }], refused: [{ key: note, rule: 'range' }] })
   assert.equal(await saved, 'saved')
-  assert.deepEqual([tab.frame()[note], tab.events], [{ x: 1, y: 6, text: 'title' }, [{ bell: true }, { key: note, rule: 'range', values: { x: 5 } }]])
+  assert.deepEqual(
+    [tab.frame()[note], tab.events],
+    [{ x: 1, y: 6, text: 'title' }, [{ bell: true }, { key: note, rule: 'range', values: { x: 5 } }]],
+  )
   tab.hear({ type: 'session', canWrite: false, role: 'guest' })
   assert.deepEqual([tab.client.state.canWrite, tab.client.state.role], [false, 'guest'])
 })
@@ -91,7 +98,12 @@ await test('a restart is followed at once, and is not called offline unless it l
 })
 
 await test('a refusal closes the room with its reason, once a new token has not helped', async () => {
-  for (const [text, reason] of [['banned: spam', 'banned'], ['room_deleted: the room was deleted', 'deleted'], ['bad_token: no', 'no-access'], ['', 'old-build']]) {
+  for (const [text, reason] of [
+    ['banned: spam', 'banned'],
+    ['room_deleted: the room was deleted', 'deleted'],
+    ['bad_token: no', 'no-access'],
+    ['', 'old-build'],
+  ]) {
     const tab = await joinedTab()
     tab.end(1008, 'token expired')
     await pass(500)
@@ -110,7 +122,11 @@ await test("a token is refreshed, but never by another user's token", async () =
   assert.deepEqual([tab.sent.filter(({ type }) => type === 'auth-refresh').length, tab.client.state.reason], [1, 'other-user'])
 })
 
-for (const [name, first, second] of [['is of 0.4', null, null], ['was of 0.4', null, {}], ['has evicted the receipt', {}, { receiptsFrom: 2 }]] as const) {
+for (const [name, first, second] of [
+  ['is of 0.4', null, null],
+  ['was of 0.4', null, {}],
+  ['has evicted the receipt', {}, { receiptsFrom: 2 }],
+] as const) {
   await test(`an edit without an ack gives way to later work if the room ${name}`, async () => {
     const tab = await openTab()
     await tab.join(template, 1, first)
@@ -140,7 +156,11 @@ await test('the answer to a resync has only confirmed state, and pending edits f
 
 await test("a closed tab's edit is sent under its own id, by a tab of the same user only", async () => {
   const browser = newBrowser()
-  const [first, second, bob] = [await joinedTab({ browser }), await joinedTab({ browser }), await joinedTab({ browser }, { getToken: () => token('board', true, 'bob') })]
+  const [first, second, bob] = [
+    await joinedTab({ browser }),
+    await joinedTab({ browser }),
+    await joinedTab({ browser }, { getToken: () => token('board', true, 'bob') }),
+  ]
   await first.set(note, { x: 5 })
   await pass(2000)
   assert.deepEqual(second.patches(), [])
@@ -162,7 +182,10 @@ await test("without a token, only a named user's board opens, and only that user
   await pass(1000)
   assert.equal(tab.client.state.reason, 'other-user')
   await tab.client.close()
-  assert.deepEqual([(await joinedTab({ browser }, { getToken })).patches(), (await joinedTab({ browser })).patches()], [[], [{ [note]: { x: 5 } }]])
+  assert.deepEqual(
+    [(await joinedTab({ browser }, { getToken })).patches(), (await joinedTab({ browser })).patches()],
+    [[], [{ [note]: { x: 5 } }]],
+  )
 })
 
 await test('the offline work of all tabs is sent in the order in which it was done', async (t) => {
@@ -175,7 +198,10 @@ await test('the offline work of all tabs is sent in the order in which it was do
   tabs[1].client.connection.start()
   await pass(0)
   await tabs[1].join({})
-  assert.deepEqual(tabs[1].patches().map((patch) => patch[note].x), [12, 11, 10])
+  assert.deepEqual(
+    tabs[1].patches().map((patch) => patch[note].x),
+    [12, 11, 10],
+  )
 })
 
 await test('a tab that may only read leaves the work of a closed tab for a writer', async () => {
@@ -280,8 +306,15 @@ await test('edits without a known user go to the next user of their store, unles
 })
 
 await test('a logout after close() drops the edits that the store holds in memory', async () => {
-  for (const [options, cleared, next, sent] of [[noToken, undefined, 'bob', 0], [{}, 'ada', 'ada', 0], [{}, 'bob', 'ada', 1]] as const) {
-    const tab = await openTab({ browser: { ...newBrowser(), disk: () => Promise.reject(new Error('denied')) }, early: { 'early/Note': {} } }, options)
+  for (const [options, cleared, next, sent] of [
+    [noToken, undefined, 'bob', 0],
+    [{}, 'ada', 'ada', 0],
+    [{}, 'bob', 'ada', 1],
+  ] as const) {
+    const tab = await openTab(
+      { browser: { ...newBrowser(), disk: () => Promise.reject(new Error('denied')) }, early: { 'early/Note': {} } },
+      options,
+    )
     await tab.client.close()
     await clearStorage(cleared)
     assert.equal((await visit(tab, next)).length, sent)
@@ -309,7 +342,10 @@ await test("a store that connects again writes its initial state into an empty r
   tab.frame()
   await tab.set(note, { text: 'of ada' })
   await tab.client.close()
-  assert.deepEqual((await visit(tab, 'bob', 0)).map(({ documentPatches }) => documentPatches), [[template]])
+  assert.deepEqual(
+    (await visit(tab, 'bob', 0)).map(({ documentPatches }) => documentPatches),
+    [[template]],
+  )
 })
 
 for (const fault of ['works', 'is missing', 'never opens', 'opens only the next time', 'stops answering']) {
@@ -327,10 +363,29 @@ for (const fault of ['works', 'is missing', 'never opens', 'opens only the next 
     void connectAgain(tab).close()
     if (fault !== 'works') assert.deepEqual(await visit(tab, 'bob'), [])
     const edits = await visit(tab, 'ada')
-    assert.deepEqual(edits.map(({ messageId, documentPatches }) => [messageId, documentPatches]), [['tab0.1', [{ [note]: { x: 5 } }]]])
+    assert.deepEqual(
+      edits.map(({ messageId, documentPatches }) => [messageId, documentPatches]),
+      [['tab0.1', [{ [note]: { x: 5 } }]]],
+    )
     assert.deepEqual(await visit(tab, 'ada', 2), [])
   })
 }
+
+await test('the reason of a kick is an event, and that of another close is none', async () => {
+  const reasons: string[] = []
+  for (const [code, text] of [
+    [1008, 'No spam'],
+    [1008, 'token expired'],
+    [1008, 'the room was deleted'],
+    [1013, 'slow consumer'],
+  ] as const) {
+    const tab = await joinedTab()
+    tab.client.on('kicked', ({ reason }: { reason: string }) => reasons.push(reason))
+    tab.end(code, text)
+    await pass(500)
+  }
+  assert.deepEqual(reasons, ['No spam'])
+})
 
 await test("a deleted room's document leaves the browser", async () => {
   const browser = newBrowser()
@@ -338,7 +393,7 @@ await test("a deleted room's document leaves the browser", async () => {
   await pass(500)
   tab.end(1008, 'the room was deleted')
   await pass(500)
-  assert.deepEqual(await (await browser.disk()).read(''), [])
+  assert.deepEqual(await (await browser.disk()).read(''), [['users/ada/board/server', 'ws://127.0.0.1']])
 })
 
 await test("clearing a user's storage closes that user's rooms, which store nothing more", async () => {
@@ -360,12 +415,17 @@ await test('under a grant that ends by itself, a quiet page keeps speaking to th
   const tab = await openTab()
   await tab.join(template, 1, { canWrite: false, timed: true })
   await pass(2000)
-  assert.deepEqual(tab.sent.map(({ type }) => type), ['reconnect', 'patch', 'ping'])
+  assert.deepEqual(
+    tab.sent.map(({ type }) => type),
+    ['reconnect', 'patch', 'ping'],
+  )
 })
 
 await test('the stored form of a board and its unsent work opens', async () => {
   const browser = newBrowser()
-  await (await browser.disk()).write([
+  await (
+    await browser.disk()
+  ).write([
     ['users/ada/board/copy/head', { timestamp: 1, inexact: false }],
     [`users/ada/board/copy/parts/"${note}"`, [note, { data: template[note], stamps: { _exists: 1 } }]],
     ['users/ada/board/edits/old.3', { tab: 'old', number: 3, time: 1, patch: { [note]: { x: 5 } }, versions: { Note: null }, madeAt: 1 }],
@@ -410,7 +470,10 @@ await test('bad components cost nothing else, a stored cycle is cut, and a link 
     'pin/Pin': { _exists: true, to: 'title' },
   })
   await tab.set('pin/Pin', { text: 'edited' })
-  assert.deepEqual(tab.events.map(({ key }) => key), ['new/Box', 'a/Frame'])
+  assert.deepEqual(
+    tab.events.map(({ key }) => key),
+    ['new/Box', 'a/Frame'],
+  )
   assert.deepEqual([view['a/Frame'].name, view['a/Frame'].parent, view['b/Frame'].parent, view['pin/Pin'].to], ['kept', null, 'a', null])
   tab.hear({ type: 'patch', clientId: 'bob', documentPatches: [template], timestamp: 2 })
   assert.deepEqual([tab.frame()['pin/Pin'].to, tab.patches()], ['title', [{ 'pin/Pin': { text: 'edited' } }]])
@@ -424,11 +487,22 @@ await test('a board that fills most of the world is replaced whole', async () =>
     tab.hear({ type: 'patch', clientId: 'backend', documentPatches: [patch], timestamp: n + 2 })
     for (let frames = 0; frames < 6; frames++) await tab.canvas.runSystems().then(tab.frame)
   }
-  assert.deepEqual([Object.keys(tab.frame()).filter((key) => /^(old|new)/.test(key)).sort(), tab.events], [keys('new').sort(), []])
+  assert.deepEqual(
+    [
+      Object.keys(tab.frame())
+        .filter((key) => /^(old|new)/.test(key))
+        .sort(),
+      tab.events,
+    ],
+    [keys('new').sort(), []],
+  )
 })
 
 await test('an edit is given up if it is too long, or from before an erasure', async () => {
-  for (const [code, rule] of [[1009, 'limit'], [1006, 'erased']] as const) {
+  for (const [code, rule] of [
+    [1009, 'limit'],
+    [1006, 'erased'],
+  ] as const) {
     const tab = await joinedTab()
     await tab.set(note, { x: 5 })
     tab.end(code)
@@ -453,7 +527,8 @@ await test('a wrong store or option is named', async () => {
   assert.throws(() => connect(new CanvasStore({ persistence: { documentId: 'board' } }), options), /without the options/)
   assert.throws(() => connect(store, options), /initialize/)
   await store.initialize({ components: [], singletons: [] })
-  for (const wrong of [{ url: '127.0.0.1' }, { room: '' }, { trees: ['no.parent'] }]) assert.throws(() => connect(store, { ...options, ...wrong }), new RegExp(Object.keys(wrong)[0]))
+  for (const wrong of [{ url: '127.0.0.1' }, { room: '' }, { trees: ['no.parent'] }])
+    assert.throws(() => connect(store, { ...options, ...wrong }), new RegExp(Object.keys(wrong)[0]))
   const used = (await openTab()).store
   assert.throws(() => connect(used, options), /still connected/)
 })

@@ -1,12 +1,12 @@
 // The browser module after `no-access`, when the identity provider may still come up with a token.
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
-import { openClients } from '../../../npm/src/browser/client'
-import type { Options } from '../../../npm/src/browser/types'
-import { sendUnsent } from '../../../npm/src/browser/unsent'
-import { joinedTab, openTab, pass } from './browser/bench'
-import { clock } from './browser/clock'
-import { token } from './site/site'
+import { openClients } from '../open-clients'
+import type { Options } from '../types'
+import { sendUnsent } from '../unsent'
+import { joinedTab, openTab, pass } from './bench'
+import { clock } from '../../../../integration/judge/src/browser/clock'
+import { token } from '../../../../integration/judge/src/site/site'
 
 const note = 'title/Note'
 const minute = 60_000
@@ -42,7 +42,14 @@ await test('the pauses grow for five minutes, and then each return of the tab or
   await pass(20 * minute)
   const pauses = provider.askedAt.slice(1).map((time, i) => (time - provider.askedAt[i]) / 1000)
   assert.deepEqual(pauses, [2, 4, 8, 16, ...Array<number>(8).fill(30)])
-  for (const [event, requests] of [['offline', 0], ['online', 6], ['hidden', 0], ['shown', 6], ['frozen', 0], ['resumed', 6]] as const) {
+  for (const [event, requests] of [
+    ['offline', 0],
+    ['online', 6],
+    ['hidden', 0],
+    ['shown', 6],
+    ['frozen', 0],
+    ['resumed', 6],
+  ] as const) {
     provider.askedAt.length = 0
     happen(event)
     await pass(5 * minute)
@@ -149,7 +156,11 @@ await test('sendUnsentWork asks only once', async () => {
   await tab.set(note, { x: 5 })
   await tab.client.close()
   let requests = 0
-  const left = await sendUnsent(tab.client.persistence.platform, { url: 'ws://127.0.0.1/', user: 'ada', getToken: () => (requests++, null) })
+  const left = await sendUnsent(tab.client.persistence.platform, {
+    url: 'ws://127.0.0.1/',
+    user: 'ada',
+    getToken: () => (requests++, null),
+  })
   tab.happen('online')
   await pass(minute)
   assert.deepEqual([left.map(({ problem }) => problem), requests], [['no-access: getToken has returned null'], 1])
@@ -167,6 +178,7 @@ await test('the token travels as a subprotocol, and in the URL only by option', 
     tab.end(1006) // a failure does not make the page try the other way
     await pass(1000)
     assert.equal(tab.sockets.length, 2)
-    for (const socket of tab.sockets) assert.deepEqual([socket.protocols, new URL(socket.url).searchParams.get('token')], [protocols, inUrl])
+    for (const socket of tab.sockets)
+      assert.deepEqual([socket.protocols, new URL(socket.url).searchParams.get('token')], [protocols, inUrl])
   }
 })

@@ -1,8 +1,8 @@
 // The rules of the text merge as properties, over values, lists and several scripts. docs/reference/browser-details.md states them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { mergeText } from '../src/browser/merge.js'
-import { Random } from '../../integration/judge/src/random.js'
+import { mergeText } from '../merge.js'
+import { Random } from '../../../../integration/judge/src/random.js'
 
 /** Set MERGE_SEEDS for a longer run after a change to the merge. */
 const seeds = Number(process.env.MERGE_SEEDS ?? 100)

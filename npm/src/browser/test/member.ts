@@ -1,14 +1,15 @@
 // A tab on the bench that is in a stand-in room.
-import type { Options } from '../../../../npm/src/browser/types'
-import type { components } from '../app'
-import type { Frame } from '../site/site'
-import type { Patch } from '../view'
+import type { Options } from '../types'
+import type { components } from '../../../../integration/judge/src/app'
+import type { Frame } from '../../../../integration/judge/src/site/site'
+import type { Patch } from '../../../../integration/judge/src/view'
 import { newBrowser, openTab, pass } from './bench'
-import type { StandInRoom } from './room'
+import type { StandInRoom } from '../../../../integration/judge/src/browser/room'
 
 export async function member(room: StandInRoom, build: typeof components, options: Partial<Options>, browser = newBrowser()) {
   const tab = await openTab({ build, browser }, options)
-  const whole = () => Object.fromEntries(Object.entries(room.state).map(([key, data]) => [key, data ? { ...data, _exists: true } : { _exists: false }]))
+  const whole = () =>
+    Object.fromEntries(Object.entries(room.state).map(([key, data]) => [key, data ? { ...data, _exists: true } : { _exists: false }]))
   const takeEdits = () => tab.sent.splice(0).filter(({ documentPatches }) => documentPatches)
   await tab.join(whole(), room.timestamp)
   const self = {
@@ -48,7 +49,10 @@ export async function member(room: StandInRoom, build: typeof components, option
     },
 
     /** Lets the first edits that were sent reach the room, whose acks are lost. */
-    loseAcks: (count = Infinity) => takeEdits().slice(0, count).forEach((edit) => room.receive(edit)),
+    loseAcks: (count = Infinity) =>
+      takeEdits()
+        .slice(0, count)
+        .forEach((edit) => room.receive(edit)),
 
     /** Joins again, after others have made a change. What the tab has sent is lost. */
     async comeBack(missed: Patch = {}, greeting = {}) {

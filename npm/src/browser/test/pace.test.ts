@@ -1,8 +1,8 @@
 // How often the browser module sends, on the judge's clock.
 import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
-import { joinedTab, pass } from './browser/bench'
-import { clock } from './browser/clock'
+import { joinedTab, pass } from './bench'
+import { clock } from '../../../../integration/judge/src/browser/clock'
 
 beforeEach(() => clock.reset())
 
