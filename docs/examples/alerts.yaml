@@ -167,7 +167,7 @@ groups:
           summary: 'A Weft node cannot reach port 7947 on a peer: if that peer dies, its rooms stall until its lease expires.'
           runbook_url: 'https://github.com/weftsync/weft/blob/main/docs/alerts.md#weftpeerunreachable'
       - alert: WeftRulesBroken
-        expr: sum by (job, rule) (increase(weft_rule_violations_total{rule!~"oldestBuild|role|lock|identity", job="weft" }[10m])) > 0
+        expr: sum by (job, rule) (increase(weft_rule_violations_total{rule!~"oldestBuild|role|lock|identity|author", job="weft" }[10m])) > 0
         for: 15m
         labels:
           severity: warning

@@ -59,6 +59,12 @@ export function when(time) {
   return date.toDateString() === new Date().toDateString() ? clock(time) : `${date.toLocaleDateString('en-GB', { dateStyle: 'medium' })}, ${clock(time)}`
 }
 
+/**
+ * Makes the times in a sentence of the server local, like all others on the page.
+ * @param {string} text
+ */
+export const withLocalTimes = (text) => text.replace(/(?<= )\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z/g, (time) => (Date.parse(time) ? when(time) : time))
+
 /** @param {number} bytes */
 export function size(bytes) {
   if (bytes < 1000) return `${bytes} B`

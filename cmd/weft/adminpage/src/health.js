@@ -1,6 +1,6 @@
 // The card above every view. It repeats the findings of /v1/health, and draws no conclusions of its own.
 import { find, h, list, set } from './dom.js'
-import { many } from './format.js'
+import { many, withLocalTimes } from './format.js'
 import { messageOf, statusOf } from './server.js'
 
 const card = find(document, 'verdict')
@@ -42,7 +42,7 @@ function show(state, title, note, findings = []) {
   list(find(card, 'findings'), findings, (finding) => JSON.stringify([title, finding]), ({ severity, effect, cause = '', advice = [], nodes = [] }) =>
     h('li', severity,
       h('p', 'quiet small', effect === title ? '' : effect),
-      h('p', 'cause', capitalized(cause)),
-      h('ul', '', ...advice.map((step) => h('li', '', capitalized(step)))),
+      h('p', 'cause', capitalized(withLocalTimes(cause))),
+      h('ul', '', ...advice.map((step) => h('li', '', capitalized(withLocalTimes(step))))),
       h('p', 'quiet small', nodes.length > 0 ? `Reported by ${nodes.length > maxNamed ? many(nodes.length, 'node') : nodes.join(', ')}` : '')))
 }

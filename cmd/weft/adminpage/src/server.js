@@ -1,4 +1,5 @@
 // Requests to the HTTP API. Each ends with the signal that it is given.
+import { withLocalTimes } from './format.js'
 
 // Weft serves the page at /, so the page's own path is the prefix that a proxy has removed.
 const prefix = location.pathname.replace(/\/+$/, '')
@@ -84,7 +85,7 @@ export async function request(ended, path, { method, query = {}, body, headers, 
     /** @type {Promise<{ detail?: string } | undefined>} */
     const answer = response.json().catch(() => undefined)
     const problem = await answer
-    throw new RequestError(response.status, problem?.detail ?? `the server answered with ${response.status}`)
+    throw new RequestError(response.status, withLocalTimes(problem?.detail ?? `the server answered with ${response.status}`))
   } catch (error) {
     if (error instanceof RequestError) throw error
     throw new RequestError(0, late.signal.aborted ? `there was no answer within ${timeout} s` : 'the node cannot be reached')

@@ -148,15 +148,18 @@ interface Item extends Tally {
   clientId: string
   subject: string | null
   onBehalfOf: string | null
+  transientEntities?: number
 }
 
 interface HistoryPage extends List<Item> {
+  oldest: Point
   latest: Point
 }
 
 interface Version extends Point {
   id: string
   name: string
+  savedAt?: string
 }
 
 interface Outcome extends Tally {

@@ -26,8 +26,10 @@ export class Session {
   onTrouble: (message: string) => void = () => {}
   /** Reports whether the page repeats a refused edit by itself, so that the person need not be told. */
   repeats: (refusal: Refusal) => boolean = () => false
-  /** True while the server lets this page only read although its token does not say so, as after a moderator's grant. */
+  /** True while the server takes no edits from this page although its token does not say so, as after a moderator's grant or ban. */
   restricted = false
+  /** Why the server has last put this page out of the room, until the person has dismissed that. */
+  kickReason = ''
   /** Called when `restricted` has changed. */
   onRestricted: () => void = () => {}
   private readonly store = new CanvasStore({ history: { commitCheckpointAfterFrames: neverByItself } })
@@ -61,6 +63,7 @@ export class Session {
       const message = explain(refusal)
       if (message && !session.repeats(refusal)) session.onTrouble(message)
     })
+    session.room.on('kicked', ({ reason }) => (session.kickReason = reason))
     return session
   }
 
@@ -130,11 +133,13 @@ export class Session {
     this.followRights()
   }
 
-  /** Only a connected page learns its rights, so they stay as they are while it is offline. */
+  /** A page learns its rights when it is let in or refused, so they stay as they are while it is offline. */
   private followRights(): void {
-    const { status, canWrite } = this.link
+    const { status, canWrite, reason } = this.link
+    const isKnown = status === 'saved' || status === 'saving' || reason === 'banned' || reason === 'no-access'
     const restricted = !canWrite && !this.place.reader
-    if ((status !== 'saved' && status !== 'saving') || restricted === this.restricted) return
+    if (reason) this.kickReason = '' // the refusal says more
+    if (!isKnown || restricted === this.restricted) return
     this.restricted = restricted
     this.onRestricted()
   }

@@ -125,6 +125,7 @@ export class UI {
         () => this.toast(link),
       )
     })
+    element('#notice').addEventListener('click', () => (this.session.kickReason = ''))
     element('#badge').addEventListener('click', () => {
       if (this.session.wantsConnection) this.session.disconnect()
       else this.session.connect()
@@ -132,7 +133,7 @@ export class UI {
   }
 
   private showLink(): void {
-    const { link, refusal, deleted, restricted } = this.session
+    const { link, refusal, deleted, restricted, kickReason } = this.session
     const status = link.status === 'saved' ? 'synced' : link.status === 'closed' ? 'offline' : link.status
     const shown = link.stalled ? 'stalled' : status
     const [label, title] = said[shown]
@@ -140,7 +141,8 @@ export class UI {
     const where = link.persistent ? 'What you draw stays in this browser.' : 'What you draw is only in this tab, so keep it open.'
     const reads = this.place.reader || restricted
     const trouble = refusal ? isolated(refusal) : [link.stalled ? title : '', this.loadingNotice()].join(' ').trim()
-    const message = deleted ? 'This room was deleted. If it is restored, the drawing comes back here.' : trouble && (reads ? trouble : `${trouble} ${where}`)
+    const kicked = kickReason && `You were removed from the room: “${isolated(kickReason)}”. Click to dismiss.`
+    const message = deleted ? 'This room was deleted. If it is restored, the drawing comes back here.' : trouble ? (reads ? trouble : `${trouble} ${where}`) : kicked
     const now = JSON.stringify([title, then, message, restricted])
     if (now === this.link) return
     this.link = now

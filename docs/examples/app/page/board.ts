@@ -15,6 +15,7 @@ const room = connect(store, {
   room: svg.dataset.board!,
   user: svg.dataset.user!,
   getToken: () => 'cookie', // The server reads the login cookie, but the protocol needs some token.
+  merge: { 'stroke.points': 'last' }, // Only one person draws a stroke, so its points need no guard.
 })
 room.subscribe(({ status, reason }) => (output.value = reason ? `${status}: ${reason}` : status))
 

@@ -4,6 +4,8 @@ import type { TokenResponse } from '../server/app'
 
 /** The board that the page shows. Without one, it lists them all. */
 export const room = new URLSearchParams(location.search).get('room') ?? ''
+/** The earlier moment of the board that the page previews, if any. */
+export const at = new URLSearchParams(location.search).get('at')
 export const roomUrl = `/api/rooms/${encodeURIComponent(room)}`
 
 /** Stands in for `AbortSignal.timeout`, which Safari 15 lacks. */

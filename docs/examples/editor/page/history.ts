@@ -99,16 +99,24 @@ export function historyPanel(board: Board, user: User) {
     ])
   }
 
-  const version = ({ id, name, timestamp, time }: Schemas['Version']) =>
+  const version = ({ id, name, timestamp, time, savedAt = time }: Schemas['Version']) =>
     row(id, timestamp, [
       h('span', { class: 'avatar star', 'aria-hidden': true }, '★'),
-      h('span', [h('b', name), h('small', formatDateTime(time))]),
+      h('span', [h('b', name), h('small', formatDateTime(savedAt))]),
     ])
 
-  function historyRow(item: Item, n: number, items: Item[]) {
+  /** A restore or an undo is taken back alone, so that its author's later work stays. */
+  function undoButton(item: Item, who: string) {
+    const { kind, from, to } = item
     const subject = authorOf(item)
+    if (!subject) return undefined
+    if (kind === 'restore') return button('Undo this restore', () => change('/undo', { subject, from, to }))
+    if (kind === 'revert') return button('Take this undo back', () => change('/undo', { subject, from, to }))
+    return button(`Undo ${who}’s changes from here`, () => change('/undo', { subject, from }))
+  }
+
+  function historyRow(item: Item, n: number, items: Item[]) {
     const who = item.author ?? 'Someone'
-    const undo = subject ? button(`Undo ${who}’s changes from here`, () => change('/undo', { subject, from: item.from })) : undefined
     const what = [kindLabels[item.kind], summary(item.entities)].filter(Boolean).join(': ')
     const content = [
       avatar(who),
@@ -119,7 +127,7 @@ export function historyPanel(board: Board, user: User) {
     // Nothing is left at a deletion, so its row shows the moment before.
     return [
       newDay && h('li', h('h2', formatDay(item.endedAt))),
-      row(`${item.from}`, item.kind === 'delete' ? item.from - 1 : item.to, content, undo),
+      row(`${item.from}`, item.kind === 'delete' ? item.from - 1 : item.to, content, undoButton(item, who)),
     ]
   }
 
@@ -147,10 +155,12 @@ export function historyPanel(board: Board, user: User) {
           onChange: rename,
         }),
         h(statusBadge),
-        at !== undefined && button('Back to now', () => (chosen.value = undefined), { class: 'primary' }),
         button('History', toggle, { 'aria-expanded': open.value }),
       ]),
-      at !== undefined && h('iframe', { key: at, title: 'Preview', src: `/?room=${encodeURIComponent(room)}&at=${at}` }),
+      at !== undefined && [
+        h('iframe', { key: at, title: 'Preview', src: `/?room=${encodeURIComponent(room)}&at=${at}` }),
+        button('Back to now', () => (chosen.value = undefined), { class: 'primary back' }),
+      ],
       open.value && list.value && panel(list.value),
       h(lostWords),
     ]

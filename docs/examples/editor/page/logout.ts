@@ -4,6 +4,7 @@ import { clearStorage, sendUnsentWork } from '@weftsync/weft/browser'
 import type { BoardList } from '../server/app'
 import { call, timeoutSignal, tokenFor } from './backend'
 import { clearLostWords, keepLostWords, roomsWithLostWords } from './lost-words'
+import { forgetVisits, lastTitleOf } from './visited'
 
 const otherTabs = new BroadcastChannel('logout')
 
@@ -22,7 +23,7 @@ addEventListener('pageshow', ({ persisted }) => {
 })
 
 export async function logOut({ url, user, boards }: BoardList) {
-  const boardOf = (room: string) => boards.find((board) => board.room === room) ?? { room, title: room }
+  const boardOf = (room: string) => boards.find((board) => board.room === room) ?? { room, title: lastTitleOf(user, room) }
   const unsaved = new Set(roomsWithLostWords())
   const unsent = await sendUnsentWork({
     url,
@@ -44,6 +45,7 @@ export async function logOut({ url, user, boards }: BoardList) {
     alert('You are logged out, but your boards may still be in this browser. Clear this site’s data in the browser’s settings.'),
   )
   clearLostWords()
+  forgetVisits(user)
   otherTabs.postMessage(null)
   leave()
 }

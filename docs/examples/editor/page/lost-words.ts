@@ -48,8 +48,9 @@ function save(next: Entry[]) {
 export function loadLostWords(user: User) {
   storageKey = `lost-words/${user.id}`
   load()
-  addEventListener('storage', ({ key }) => key === storageKey && load())
 }
+
+addEventListener('storage', ({ key }) => key === storageKey && load())
 
 export function keepLostWords({ room, title }: Board, { key, rule, words }: Refusal) {
   if (!words) return
@@ -60,19 +61,25 @@ export function keepLostWords({ room, title }: Board, { key, rule, words }: Refu
 
 export const roomsWithLostWords = () => entries.value.map(({ room }) => room)
 
-export const clearLostWords = () => save([])
+/** Drops the words of one board, or of all. */
+export const clearLostWords = (room?: string) => save(room ? entries.value.filter((entry) => entry.room !== room) : [])
 
-function card(entry: Entry) {
+/** Shows words for copying, beside a button that closes the card. */
+export function wordsCard(title: string, reason: string, words: string[], closeLabel: string, close: () => unknown) {
   const field = ref<HTMLTextAreaElement>()
   // Unlike navigator.clipboard, this also works on plain HTTP.
   const copy = () => (field.value!.select(), document.execCommand('copy'))
-  const dismiss = () => save(entries.value.filter((other) => other !== entry))
   return h('div', [
-    !openRoom && h('h2', entry.title),
-    h('p', reasons[entry.rule] ?? 'The board did not accept your text. It was:'),
-    h('textarea', { ref: field, readonly: true, rows: 3, value: entry.versions.join('\n'), dir: 'auto', 'aria-label': 'Your words' }),
-    h('div', { class: 'actions' }, [button('Copy', copy, { class: 'primary' }), button('Dismiss', dismiss)]),
+    !openRoom && h('h2', title),
+    h('p', reason),
+    h('textarea', { ref: field, readonly: true, rows: 3, value: words.join('\n'), dir: 'auto', 'aria-label': 'Your words' }),
+    h('div', { class: 'actions' }, [button('Copy', copy, { class: 'primary' }), button(closeLabel, close)]),
   ])
+}
+
+function card(entry: Entry) {
+  const dismiss = () => save(entries.value.filter((other) => other !== entry))
+  return wordsCard(entry.title, reasons[entry.rule] ?? 'The board did not accept your text. It was:', entry.versions, 'Dismiss', dismiss)
 }
 
 /** A board shows its own words, and the list of boards shows all. */

@@ -2,19 +2,20 @@
 
 import type { Schemas } from '@weftsync/weft'
 // This import comes before the editor's, which would not start on plain HTTP otherwise.
-import { connect, createAssetProvider, sanitizeState, type Room } from '@weftsync/weft/browser'
+import { connect, createAssetProvider, listUnsentWork, sanitizeState, type Room } from '@weftsync/weft/browser'
 import { Controls, DeselectAll, type Editor, type EditorResources } from '@woven-canvas/core'
 import { WovenCanvas, type WovenCanvasProps } from '@woven-canvas/vue'
 import '@woven-canvas/vue/style.css'
 import type { CanvasStore } from '@woven-ecs/canvas-store'
 import { type Component, createApp, h, reactive, ref, watch, watchEffect } from 'vue'
 import type { TokenResponse } from '../server/app'
-import { accessTo, call, room, roomUrl, tokenFor } from './backend'
+import { accessTo, at, call, room, roomUrl, tokenFor } from './backend'
 import { boardList, deletedBoard, errorPage } from './boards'
 import { cameraOn } from './camera'
 import { historyPanel } from './history'
 import { loadLostWords } from './lost-words'
 import { showStatus } from './status'
+import { recordVisit } from './visited'
 import './style.css'
 
 const readonly = ref(true)
@@ -53,11 +54,12 @@ async function edit() {
   async function getToken() {
     const next = await accessTo(room)
     if (next?.credentials && next.url === url && next.user.id === user.id) board.title = next.board.title
-    else location.reload()
+    else void listUnsentWork(user.id).then(() => location.reload()) // that call stores the last edits
     return next?.credentials ?? null
   }
   const refreshBoard = () => void getToken().catch(() => {})
 
+  watchEffect(() => recordVisit(user, board))
   loadLostWords(user)
   createApp(historyPanel(board, user)).mount('#app')
   const access = { url, room, getToken, user: user.id, maxPhotoSide: 1600 }
@@ -70,6 +72,9 @@ async function edit() {
       // Until the room has answered, the rights from the login apply.
       connection.subscribe(({ status, canWrite }) => status !== 'connecting' && status !== 'offline' && setReadonly(editor, !canWrite))
       connection.subscribe(({ reason }) => reason === 'deleted' && refreshBoard())
+      // The board may be back before the backend has been asked.
+      const rejoin = async () => connection.getSnapshot().reason === 'deleted' && (await getToken()) && connection.reconnect()
+      setInterval(() => void rejoin().catch(() => {}), 3000)
       // The backend announces a new title with an event, which a page misses while it is offline.
       connection.on('event', (event) => (event as { type?: string } | null)?.type === 'renamed' && refreshBoard())
       const isOnline = ref(false)
@@ -83,8 +88,9 @@ async function edit() {
 /** A preview has no socket, so nothing in it can reach the room. */
 async function preview(at: string) {
   const { state } = await call<Schemas['Snapshot']>(`${roomUrl}/history/${encodeURIComponent(at)}`)
-  const { url, user } = await call<TokenResponse>(`${roomUrl}/token`)
-  const assetProvider = createAssetProvider({ url, room, getToken: () => tokenFor(room), user: user.id })
+  const { url, user, board } = await call<TokenResponse>(`${roomUrl}/token`)
+  recordVisit(user, board)
+  const assetProvider = createAssetProvider({ url, room, getToken: tokenFor, user: user.id })
   mount({ initialState: { ...sanitizeState(state), ...cameraOn(state) }, assetProvider, editor: { readonly: true } })
 }
 
@@ -92,5 +98,4 @@ async function list() {
   createApp(await boardList()).mount('#app')
 }
 
-const at = new URLSearchParams(location.search).get('at')
 await (!room ? list() : at ? preview(at) : edit()).catch((error: Error) => createApp(errorPage(error)).mount('#app'))

@@ -71,6 +71,7 @@ export function showStatus(room: Room, board: Board) {
     else if (rule === 'conflict') notify(conflictNotice(refusal))
     else if (userHasActed) notify(rules[rule] ?? `That change is not allowed here (rule “${rule}”).`)
   })
+  room.on('kicked', ({ reason }) => notify(new Error(`You were removed from the board: “${reason}”`)))
   room.on('error', ({ file, error }) => {
     console.warn(error)
     if (file) notify('An image cannot be sent or loaded just now. This page keeps trying.')

@@ -13,7 +13,7 @@ import { type Board, Boards } from './boards'
 import { asUser, history } from './history'
 import { identify, login, type User } from './login'
 import { Names } from './names'
-import { findBoard, rooms, titleIn } from './rooms'
+import { findBoard, isErased, rooms, titleIn } from './rooms'
 
 export interface Config {
   /** Where browsers reach Weft. */
@@ -45,6 +45,12 @@ export interface BoardList {
   url: string
   user: User
   boards: Board[]
+}
+
+/** Which of the boards that a browser has asked about are erased. */
+export interface Erasures {
+  user: User
+  erased: string[]
 }
 
 const roomName = /^[a-z0-9_-]{1,64}$/
@@ -89,6 +95,13 @@ export function createApp(config: Config) {
       if (maySee(await identify(c.req.raw, board.room), board)) visible.push({ ...board, editedBy: names.of(board.editedBy) })
     }
     return c.json({ url: config.socketUrl, user, boards: visible } satisfies BoardList)
+  })
+  // A room's id has words of its title, so this lists no erased board that the browser does not know already.
+  app.get('/api/erasures', async (c) => {
+    const user = await authorize(weft, c)
+    const erased: string[] = []
+    for (const room of new Set(c.req.queries('room')?.slice(0, 50))) if (await isErased(weft, boards.get(room))) erased.push(room)
+    return c.json({ user, erased } satisfies Erasures)
   })
   app.post('/api/boards', async (c) => {
     const user = await authorize(weft, c)

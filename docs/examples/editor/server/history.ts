@@ -8,7 +8,7 @@ import type { Names } from './names'
 
 /** A page of the history, with the name of each author. */
 export type History = Omit<Output<'listHistory'>, 'items'> & { items: (Schemas['HistoryItem'] & { author?: string })[] }
-export type Undo = Pick<NonNullable<Input<'revertChanges'>['body']>, 'from' | 'subject'>
+export type Undo = Pick<NonNullable<Input<'revertChanges'>['body']>, 'from' | 'to' | 'subject'>
 
 /** Begins a call that changes a room. The history and the webhooks then name the user, and not only the API key. */
 export const asUser = ({ room, user }: Omit<InRoom['Variables'], 'board'>) => ({ room, 'Weft-On-Behalf-Of': user.id })
@@ -24,8 +24,8 @@ export function history(weft: Client, names: Names) {
       c.json(await weft.restoreRoom({ ...asUser(c.var), body: { at: Number(c.req.param('at')) } })),
     )
     .post('/undo', async (c) => {
-      const { from, subject } = await c.req.json<Undo>()
-      return c.json(await weft.revertChanges({ ...asUser(c.var), body: { from, subject } }))
+      const { from, to, subject } = await c.req.json<Undo>()
+      return c.json(await weft.revertChanges({ ...asUser(c.var), body: { from, to, subject } }))
     })
     .get('/versions', async (c) => c.json(await weft.listVersions({ room: c.var.room })))
     .post('/versions', async (c) => {

@@ -37,6 +37,13 @@ export async function findBoard(weft: Client, boards: Boards, room: string): Pro
   }
 }
 
+/** Reports whether a board was deleted for good, here or by an operator. While Weft is unreachable, only the list can tell. */
+export async function isErased(weft: Client, board?: Board): Promise<boolean> {
+  if (!board || board.erased) return Boolean(board)
+  const history = await weft.listHistory({ room: board.room, limit: 1 }, { signal: AbortSignal.timeout(2000) }).catch(() => undefined)
+  return history?.items[0]?.kind === 'erase'
+}
+
 export function rooms(weft: Client, boards: Boards) {
   return new Hono<InRoom>()
     .put('/title', async (c) => {

@@ -14,9 +14,11 @@ import { keyList } from './items.js'
 const entityOf = (key) => (key.lastIndexOf('/') > 0 && !key.startsWith('SINGLETON/') ? [key.slice(0, key.lastIndexOf('/'))] : [])
 
 /** @type {(timestamp: number, time?: string) => string} */
-const state = (timestamp, time) => (timestamp === 0 ? 'the empty room' : `the room at ${time ? when(time) : `timestamp ${timestamp}`}`)
+const state = (timestamp, time) => (timestamp === 0 ? 'the room before its first change' : `the room at ${time ? when(time) : `timestamp ${timestamp}`}`)
 
+/** The headings, each with the value of `_exists` that it lists. The room had nothing to delete before its first change. */
 const kinds = { deleted: false, 'created or replaced': true, changed: undefined }
+const kindsFromNothing = { created: true, 'created and deleted again': false, changed: undefined }
 
 /**
  * @param {RoomClient} room
@@ -36,7 +38,7 @@ export async function showDifference(room, title, since, until) {
     const compared = h('p', 'quiet', `Compares ${state(used.since, used.sinceTime)} with ${state(used.timestamp, used.time)}, whoever worked in between.`)
     const components = [...new Map(documentPatches.flatMap((patch) => Object.entries(patch)))]
     if (components.length === 0) return body.replaceChildren(compared, h('p', '', 'Nothing is different afterwards.'))
-    const groups = Object.entries(kinds).flatMap(([how, exists]) => {
+    const groups = Object.entries(used.since === 0 ? kindsFromNothing : kinds).flatMap(([how, exists]) => {
       const keys = components.flatMap(([key, data]) => (data._exists === exists ? key : []))
       const shapes = new Set(keys.flatMap(entityOf)).size
       return keys.length > 0 ? [h('h3', '', `${many(keys.length, 'component')} ${how}${shapes > 0 ? `, in ${many(shapes, 'shape')}` : ''}`), keyList(keys)] : []

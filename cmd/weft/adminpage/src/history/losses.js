@@ -15,10 +15,10 @@ const sampleSize = 20
 const longestSampledKey = 200
 
 /**
- * In an item of several changes, what was deleted may have been created in the same item.
+ * What an item has both created and deleted is no loss.
  * @param {Item} item
  */
-const lostShapes = ({ from, to, entities }) => entities.deleted - (from === to ? 0 : entities.created)
+const lostShapes = ({ entities, transientEntities = 0 }) => entities.deleted - transientEntities
 
 /** @param {Item} item */
 const idOf = (item) => `${item.from}-${item.to}`

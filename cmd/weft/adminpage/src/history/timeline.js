@@ -1,5 +1,5 @@
 // One room's timeline: loads its history and versions, and shows them.
-import { button, h, list, set } from '../dom.js'
+import { button, h, isolated, isUnderPointer, list, set } from '../dom.js'
 import { clock, many, when } from '../format.js'
 import { messageOf, statusOf } from '../server.js'
 import { Chart } from './chart.js'
@@ -26,12 +26,17 @@ const noArchive = 'This server keeps no history. Start it with --archive-url (or
 /** @param {unknown} problem why the history was not loaded */
 function describe(problem) {
   if (statusOf(problem) === 501) return noArchive
+  if (statusOf(problem) === 410) return 'This span ends before the history that is kept.'
   return statusOf(problem) === 404 ? 'No room with this id has a history.' : `The history cannot be shown: ${messageOf(problem)}`
 }
 
 export class Timeline {
   /** @type {{ items: Item[], alarms: Item[], versions: Version[], page: HistoryPage | null, problem?: unknown }} */
   #loaded = { items: [], alarms: [], versions: [], page: null }
+  /** Whether the chosen span begins before the history that is kept, although the room had changes then. */
+  #isCut = false
+  /** Settles when the items of the chosen span are there, which say where it begins. */
+  #spanLoaded = Promise.resolve()
   #rows = rowsAtOnce
   /** Counts loads, so that only the last one shows its result. */
   #round = 0
@@ -58,7 +63,7 @@ export class Timeline {
     /** @type {(from?: number, to?: number) => void} */
     const choose = (from, to) => {
       this.#span.choose(from, to)
-      void this.load()
+      this.#spanLoaded = this.load()
     }
     this.#chart = new Chart(room, choose)
     /** @type {(id: string, type: string, act: () => unknown) => void} */
@@ -68,13 +73,13 @@ export class Timeline {
       view.field('span-author').value = ''
       choose()
     })
-    on('span-from', 'change', () => this.load())
-    on('span-to', 'change', () => this.load())
+    on('span-from', 'change', () => (this.#spanLoaded = this.load()))
+    on('span-to', 'change', () => (this.#spanLoaded = this.load()))
     on('history-reload', 'click', () => this.load())
     on('older-items', 'click', () => this.load(true))
     on('span-author', 'change', () => this.#draw())
-    on('span-changes', 'click', () => this.#showSpan())
-    on('span-undo', 'click', () => this.#undoSpan())
+    on('span-changes', 'click', () => this.#spanLoaded.then(() => this.#showSpan()))
+    on('span-undo', 'click', () => this.#spanLoaded.then(() => this.#undoSpan()))
     on('more-items', 'click', () => {
       this.#rows += 5 * rowsAtOnce
       this.#draw()
@@ -99,8 +104,8 @@ export class Timeline {
     if (this.#loading || statusOf(problem) === 501) return
     const isBehind = problem !== undefined || (facts !== null && facts.timestamp > (this.latest ?? 0))
     const isDue = this.#existence.changed || (isBehind && Date.now() - this.#loadedAt > reloadEvery)
-    const inUse = this.#rows > rowsAtOnce || this.#view.root.querySelector('dialog, #items:hover, #losses:hover, #plot:hover, #history :is(input, select):focus')
-    if (inUse) return
+    const isPointedAt = ['items', 'losses', 'plot'].some((id) => isUnderPointer(this.#view.get(id)))
+    if (this.#rows > rowsAtOnce || isPointedAt || this.#view.root.querySelector('dialog')) return
     if (isDue) void this.load()
     else if (this.#names !== JSON.stringify([...this.#room.names])) this.#draw()
   }
@@ -115,14 +120,20 @@ export class Timeline {
     /** @type {Item[]} */
     let alarms = []
     let problem
+    let isCut = older && this.#isCut
     this.#loading = true
     this.#existence.changed = false
     set(this.#view.get('history-state'), 'loading…')
     try {
       const { from, to } = this.#span.chosen
       for (let n = 0; n < requestsAtOnce && items.length < enough && page?.next !== null && round === this.#round; n++) {
-        /** @type {HistoryPage} */
-        const next = await this.#room.get('history', { from, to, limit: itemsAtOnce, after: page?.next })
+        /** @type {() => Promise<HistoryPage>} */
+        const ask = () => this.#room.get('history', { from: isCut ? undefined : from, to, limit: itemsAtOnce, after: page?.next })
+        const next = await ask().catch((/** @type {unknown} */ error) => {
+          if (statusOf(error) !== 410) throw error
+          isCut = true
+          return ask()
+        })
         items.push(...next.items)
         page = next
       }
@@ -136,6 +147,8 @@ export class Timeline {
     if (round !== this.#round) return
     this.#loading = false
     this.#loadedAt = Date.now()
+    this.#isCut = isCut
+    for (const author of items.flatMap(authorsOf)) if ('subject' in author) this.#room.subjects.add(author.subject)
     this.#loaded = { items, alarms, versions, page: page ?? this.#loaded.page, problem }
     if (!older) this.#rows = rowsAtOnce
     set(this.#view.get('history-state'), problem ? '' : `as of ${when(this.#loadedAt)}`)
@@ -157,20 +170,59 @@ export class Timeline {
     })
   }
 
-  #showSpan() {
-    const { from, to } = this.#span.chosen
-    if (from) void showDifference(this.#room, `Changes from ${when(from)} to ${to ? when(to) : 'now'}`, from, to ?? this.latest ?? 0)
+  /**
+   * Where a span begins that is chosen from a time on. That time may be earlier than the history.
+   * @param {string} from
+   * @returns {{ at: Moment, label: string }}
+   */
+  #beginning(from) {
+    const { items, page } = this.#loaded
+    if (!page || Date.parse(from) > Date.parse(page.oldest.time)) return { at: from, label: when(from) }
+    if (this.#isCut) return { at: page.oldest.timestamp, label: `the beginning of the history (${when(page.oldest.time)})` }
+    if (page.next) return { at: page.oldest.timestamp, label: `the room’s first change (${when(page.oldest.time)})` }
+    const first = items.at(-1)
+    return { at: first && first.created > 0 && this.#isOrigin(first) ? first.to : 0, label: 'the room’s beginning' }
   }
 
+  /**
+   * Reports whether an item is the import with which the room has begun.
+   * @param {Item} item
+   */
+  #isOrigin(item) {
+    return item.kind === 'import' && item.startedAt === this.#loaded.page?.oldest.time
+  }
+
+  /** @param {Item} item */
+  #before(item) {
+    return this.#isOrigin(item) ? 0 : before(item)
+  }
+
+  #showSpan() {
+    const { from, to } = this.#span.chosen
+    if (!from) return
+    const { at, label } = this.#beginning(from)
+    void showDifference(this.#room, `Changes from ${label} to ${to ? when(to) : 'now'}`, at, to ?? this.latest ?? 0)
+  }
+
+  /** Without a beginning, it undoes the listed changes of the chosen author. */
   #undoSpan() {
     const { from, to, author } = this.#span.chosen
-    if (!from) return
-    /** @type {Ways} */
-    const restores = [restoreDeleted({ at: from }), restoreAll({ at: from })]
-    const which = to ? `from then until ${when(to)}` : 'since then'
-    const authors = new Map(this.#loaded.items.flatMap((item) => authorsOf(item).slice(0, 1)).map((one) => [JSON.stringify(one), one]))
-    const several = authors.size > 1 ? [revertSeveral([...authors.values()], from, to, which)] : []
-    this.offer([`Go back to ${when(from)}`], author ? [revert(this.#room, author, from, to, which), ...restores] : [...restores, ...several])
+    const { items } = this.#loaded
+    // A revert needs every change since its beginning, and those of the listed items are known to be kept.
+    const [oldest] = items.toSorted((a, b) => a.from - b.from)
+    const since = from && !this.#isCut ? from : (oldest?.from ?? this.latest ?? 0)
+    const start = !from && oldest ? when(oldest.startedAt) : 'then'
+    const which = to ? `from ${start} until ${when(to)}` : `since ${start}`
+    const own = author ? [revert(this.#room, author, since, to, which)] : []
+    if (!from) {
+      if (author) this.offer(['Undo the changes of ', isolated(nameOf(this.#room, author))], /** @type {Ways} */ (own))
+      return
+    }
+    const { at, label } = this.#beginning(from)
+    const authors = new Map(items.flatMap((item) => authorsOf(item).slice(0, 1)).map((one) => [JSON.stringify(one), one]))
+    const several = !author && authors.size > 1 ? [revertSeveral([...authors.values()], since, to, which)] : []
+    const deleted = at === 0 ? [] : [restoreDeleted({ at })] // an empty room has nothing to bring back
+    this.offer([`Go back to ${label}`], /** @type {Ways} */ ([...own, ...deleted, restoreAll({ at }), ...several]))
   }
 
   #draw() {
@@ -182,7 +234,8 @@ export class Timeline {
     this.#names = JSON.stringify([...this.#room.names])
     view.get('history-body').hidden = view.get('versions').hidden = page === null || !hasArchive
     view.get('history-reload').hidden = !hasArchive
-    view.get('span-acts').hidden = !from
+    view.get('span-acts').hidden = problem !== undefined || !(from ?? (author && items.length > 0))
+    view.get('span-changes').hidden = !from
     this.#drawAuthors()
     this.#chart.draw(items, versions, (item) => this.#losses.lookOf(item))
     this.#versions.draw(versions)
@@ -222,7 +275,7 @@ export class Timeline {
     const text = h('span', '', h('time', '', lasted), ...(label ? [h('span', `tag ${look}`, label)] : []), ...who, h('span', 'quiet', counted(item) && `: ${counted(item)}`))
     const acts = h('span', 'do')
     if (item.kind !== 'erase') {
-      acts.append(button('Changes', () => showDifference(this.#room, `Changes at ${lasted}`, before(item), item.to)))
+      acts.append(button('Changes', () => showDifference(this.#room, `Changes at ${lasted}`, this.#before(item), item.to)))
       if (this.#view.may('rooms:write')) acts.append(button('Undo…', () => this.#undo(item)))
     }
     return h('li', '', text, acts)
@@ -233,8 +286,8 @@ export class Timeline {
    * @param {Item} item
    */
   #undo(item) {
-    const deleted = restoreDeleted({ at: before(item) })
-    const all = restoreAll({ at: before(item) })
+    const deleted = restoreDeleted({ at: this.#before(item) })
+    const all = restoreAll({ at: this.#before(item) })
     const [author] = authorsOf(item)
     const look = this.#losses.lookOf(item)
     const title = [`Go back to before ${when(item.startedAt)}`]

@@ -36,10 +36,10 @@ export class Versions {
   }
 
   /** @param {Version} version */
-  #row({ id, name, time, timestamp }) {
+  #row({ id, name, time, savedAt = time, timestamp }) {
     const room = this.#room
     const { view } = room
-    const acts = h('span', 'do', button('Changes since', () => showDifference(room, `Changes since ${when(time)}`, timestamp, this.#timeline.latest ?? timestamp)))
+    const acts = h('span', 'do', button('Changes since', () => showDifference(room, `Changes since “${name}”`, timestamp, this.#timeline.latest ?? timestamp)))
     if (view.may('rooms:write')) {
       const remove = button('Delete', async () => {
         if (!confirm(plain(`Delete the version “${name}”?`))) return
@@ -49,6 +49,7 @@ export class Versions {
       })
       acts.append(button('Restore…', () => this.#timeline.offer(['Go back to ', isolated(name)], [restoreAll({ version: id }), restoreDeleted({ version: id })])), remove)
     }
-    return h('li', '', h('span', '', h('time', '', when(time)), isolated(name)), acts)
+    const changed = timestamp > 0 && when(time) !== when(savedAt) ? ` · the room as of ${when(time)}` : ''
+    return h('li', '', h('span', '', h('time', '', when(savedAt)), isolated(name), h('span', 'quiet small', changed)), acts)
   }
 }

@@ -30,6 +30,7 @@ export class Numbers {
     Object.assign(this.#figures, figures)
     const shown = names.filter((name) => this.#figures[name] !== undefined)
     this.#view.get('figures').hidden = shown.length === 0
+    this.#view.get('numbers').style.setProperty('--half', String(shown.length > 4 ? Math.ceil(shown.length / 2) : shown.length))
     list(this.#view.get('numbers'), shown, String, (name) => h('div', '', h('dt', 'quiet small', name), h('dd')), (div, name) => set(div.lastElementChild, this.#figures[name] ?? ''))
   }
 

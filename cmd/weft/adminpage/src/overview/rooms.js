@@ -48,7 +48,7 @@ class Survey {
       const samples = [...had.filter((s, n) => at - s.at < 11_000 || n === had.length - 1), sample]
       const first = samples[0] ?? sample
       const changes = sample.changes - first.changes
-      this.rooms.set(room.id, { ...room, pass: this.passes, samples, rate: changes > 0 ? (changes * 1000) / (at - first.at) : 0 })
+      this.rooms.set(room.id, { ...room, pass: this.passes, samples, rate: changes > 0 ? (changes * 1000) / Math.max(1000, at - first.at) : 0 }) // two samples may be close together
     }
     this.after = next
     if (next !== null) return
@@ -75,7 +75,7 @@ export class Rooms {
     search.addEventListener('input', () => this.#offerToOpen(search.value))
     view.get('search-form').addEventListener('submit', (event) => {
       event.preventDefault()
-      if (search.value.trim()) location.href = roomLink(search.value.trim()).href
+      if (search.value.trim()) void this.#open(search)
     })
     if (view.needs('rooms:read', 'room-results')) this.#watch(search, numbers)
     else set(view.get('search-help'), 'To open a room, type its whole id, with its letter case.')
@@ -96,11 +96,6 @@ export class Rooms {
       this.#draw()
       view.refresh()
     })
-    // After the start of an id, Enter means "search", which has already happened.
-    search.addEventListener('keydown', (event) => {
-      const { rooms, prefix } = this.#survey
-      if (event.key === 'Enter' && rooms.size > 0 && !rooms.has(prefix)) event.preventDefault()
-    })
     view.get('more-rooms').addEventListener('click', () => {
       this.#survey.rows += moreRows
       this.#draw()
@@ -114,8 +109,40 @@ export class Rooms {
     })
   }
 
+  /**
+   * Opens the room with the typed id, or else the only one whose id starts so. Without a match, the id may be that of a deleted room.
+   * @param {HTMLInputElement} search
+   */
+  async #open(search) {
+    const { value } = search
+    const typed = value.trim()
+    const ids = this.#view.may('rooms:read') ? await this.#firstMatches(typed).catch(() => []) : []
+    if (this.#view.ended.aborted || search.value !== value) return
+    if (ids.length > 1 && !ids.includes(typed)) return this.#offerToOpen(value, 'Several rooms start with that. Choose one, or type more.')
+    location.href = roomLink(ids.length === 1 ? (ids[0] ?? typed) : typed).href
+  }
+
+  /**
+   * Asks the server, because the list may lag behind the typing. An id comes before all longer ones that start with it.
+   * @param {string} prefix
+   */
+  async #firstMatches(prefix) {
+    /** @type {string[]} */
+    const ids = []
+    /** @type {string | null} */
+    let after = null
+    do {
+      /** @type {List<RoomInfo>} */
+      const page = await this.#view.json('/v1/rooms', { query: { limit: 2, prefix, after } })
+      ids.push(...page.items.map(({ id }) => id))
+      after = page.next
+    } while (after && ids.length < 2)
+    return ids
+  }
+
   /** @param {string} text An id can have spaces at its ends, although they are usually a slip. */
-  #offerToOpen(text) {
+  #offerToOpen(text, note = '') {
+    set(this.#view.get('search-note'), note)
     const ids = [...new Set([text.trim(), text])].filter(Boolean)
     set(this.#view.get('open-room'), ...ids.map((id) => roomLink(id, 'Open the room “', isolated(id), id === id.trim() ? '”' : '”, with its spaces')))
   }

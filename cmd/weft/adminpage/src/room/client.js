@@ -9,6 +9,10 @@ export const historyTimeout = 120
 export class RoomClient {
   /** @type {Map<string, string>} the names in the tokens of the people who have been here, by subject */
   names = new Map()
+  /** @type {Set<string>} the subjects of those people, and of the authors in the loaded history */
+  subjects = new Set()
+  /** @type {Set<string>} the names of those who are here without a subject */
+  guests = new Set()
 
   /**
    * @param {View} view

@@ -49,6 +49,22 @@ export async function setPermissions(room, target, permissions) {
 }
 
 /**
+ * Returns the known subject that a text means, if any: the subject itself, or a name as the page shows it. It throws if
+ * the text is a name that leads to no single subject.
+ * @param {RoomClient} room
+ * @param {string} text
+ */
+function knownSubject(room, text) {
+  if (room.subjects.has(text)) return text
+  /** @param {string} name */
+  const isMeant = (name) => name.trim().localeCompare(text, undefined, { sensitivity: 'accent' }) === 0
+  const subjects = [...room.names].flatMap(([subject, name]) => ([name, room.label(subject), `${name} ${subject}`].some(isMeant) ? subject : []))
+  if ([...room.guests].some(isMeant)) throw new Error(`Someone here is called “${text}”, and has no subject. Use “Moderate…” beside the name.`)
+  if (subjects.length > 1) throw new Error(`Several people are called “${text}”. Enter one of their subjects: ${subjects.join(', ')}.`)
+  return subjects[0]
+}
+
+/**
  * Opens the dialog.
  * @param {RoomClient} room
  * @param {(Target & { name: string }) | null} person null to ask for a subject
@@ -87,10 +103,28 @@ export function askToModerate(room, person, done) {
     showFields()
   }, (error) => set(failure, `The roles are not known: ${messageOf(error)}`))
 
+  const known = person ? [] : [...room.subjects].sort((a, b) => room.label(a).localeCompare(room.label(b)))
+  dialog.get('moderate-known').append(...known.map((subject) => Object.assign(h('option', '', room.label(subject)), { value: subject })))
+  /** Whether the operator has been told that the typed subject is unknown. Someone may be banned before they come. */
+  let isWarned = false
+  field('subject').addEventListener('input', () => {
+    isWarned = false
+    set(field('go'), 'Apply')
+    set(failure)
+  })
+  const typedSubject = () => {
+    const { value } = field('subject')
+    const typed = room.subjects.has(value) ? value : value.trim() // a pasted subject often has a space at its end
+    if (typed === '') throw new Error('Enter a subject.')
+    const subject = knownSubject(room, typed)
+    if (subject !== undefined || isWarned) return subject ?? typed
+    isWarned = true
+    set(field('go'), 'Apply anyway')
+    throw new Error(`“${typed}” is an unknown subject: nobody here or in the listed history has it. This would hold only for someone who comes with exactly that subject.`)
+  }
+
   room.view.onSubmit(dialog.get('moderate-form'), failure, async () => {
-    // A pasted subject often has a space at its end. A subject from the list of sessions stays as it is.
-    const target = person ?? { subject: field('subject').value.trim(), clientId: '' }
-    if (target.subject === '') throw new Error('Enter a subject.')
+    const target = person ?? { subject: typedSubject(), clientId: '' }
     await apply(room, target, (name) => (field(name).disabled ? undefined : field(name).value || undefined))
     done?.()
     dialog.close()

@@ -53,7 +53,15 @@ export class People {
       /** @type {Session[] | null} */
       const sessions = await unlessMissing(view.all(room.path('sessions')), null)
       this.#present = peopleOf(sessions ?? [])
-      for (const { subject, name } of this.#present) if (subject !== null) room.names.set(subject, name)
+      room.guests.clear()
+      for (const { subject, name } of this.#present) {
+        if (subject === null) {
+          room.guests.add(name)
+        } else {
+          room.names.set(subject, name)
+          room.subjects.add(subject)
+        }
+      }
       set(view.get('nobody'), sessions ? 'Nobody is connected.' : 'Nobody is connected, since there is no such room now.')
       this.#draw(sessions !== null && !mayMove && isUnderPointer(this.#rows))
     })
