@@ -18,6 +18,10 @@ help: ## list the everyday targets
 help-all: ## list all targets: single tests, benchmarks, generators and releases
 	@$(LIST_TARGETS) $(MAKEFILE_LIST)
 
+.PHONY: env
+env: ## print the variables with which a plain `go test` shares make's build cache: eval "$(make env)"
+	@echo "export CGO_ENABLED=$(CGO_ENABLED) GOFLAGS='$(strip $(GOFLAGS))'"
+
 # History needs an archive, so `make run` has one in ./archive unless a variable chooses the storage.
 OWN_STORAGE = $(WEFT_ARCHIVE_URL)$(WEFT_ARCHIVE_URL_FILE)$(WEFT_DATA_DIR)$(WEFT_STORE)$(WEFT_REDIS_URL)$(WEFT_REDIS_URL_FILE)$(WEFT_CONFIG)
 RUN_ARCHIVE = --archive-url "file://$$(pwd | sed -e 's/%/%25/g' -e 's/?/%3F/g' -e 's/\#/%23/g')/archive"
@@ -64,14 +68,17 @@ test: ## run the Go tests, the published client, the judge and a real cluster (n
 	@command -v go >/dev/null || { echo 'Go 1.27 or later is needed in the PATH.' >&2; exit 1; }
 	@$(INSTALL) --check node npm
 	@cluster=$$($(CLUSTER_STAGE)) status=0; \
-	$(REDIS_PATH) integration/stages.sh "build test-linker test-short test-engine test-client $$cluster" -- "test-judge test-merge" || status=$$?; \
+	$(REDIS_PATH) integration/stages.sh "build test-linker test-short test-engine test-client $$cluster" -- "test-judge test-module" || status=$$?; \
 	[ -n "$$cluster" ] || echo "Left out: the tests of a real cluster, which need Redis 6.2 or later, or Docker: no such Redis could be had, and $(WHY_NO_DOCKER)."; \
 	exit $$status
 
 .PHONY: test-long
 test-long: ## run everything that CI adds to `make test` (needs root, and installs programs)
 	@integration/stages.sh 'programs build-shared'
-	@integration/stages.sh '$(LONG_WAITING)' '$(LONG_LIGHT)' -- '$(LONG_COMPUTING)' '$(LONG_CHECKING)'
+	@status=0; \
+	integration/stages.sh '$(LONG_WAITING)' '$(LONG_LIGHT)' -- '$(LONG_COMPUTING)' '$(LONG_CHECKING)' || status=$$?; \
+	integration/stages.sh '$(LONG_KUBE)' '$(LONG_PAGES)' '$(LONG_EDITORS)' || status=$$?; \
+	exit $$status
 
 .PHONY: test-release
 test-release: ## run the stages that guard a release, as CI does every night (installs programs)

@@ -19,7 +19,8 @@ clock() { printf '%2d min %02d s' $(($1 / 60)) $(($1 % 60)); }
 stage() {
   local result=ok TIMEFORMAT='%0R %0U %0S' real user system
   echo "=== make $1"
-  { time nice -n "$2" make --no-print-directory "$1" 2>&1; } 2>"$dir/$1.time" > >(tee "$dir/$1.log") || result=FAILED
+  # In a subshell, or the time would include the lists that end meanwhile.
+  (time nice -n "$2" make --no-print-directory "$1" 2>&1) 2>"$dir/$1.time" > >(tee "$dir/$1.log") || result=FAILED
   read -r real user system <<<"$(tail -n 1 "$dir/$1.time")"
   printf '=== %-19s %-6s %s   (CPU %s)\n' "$1" $result "$(clock "$real")" "$(clock $((user + system)))" | tee -a "$dir/results"
 }

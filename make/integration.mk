@@ -12,20 +12,17 @@ test-cluster: build $(NODE_TESTS)/node_modules/.package-lock.json $(JUDGE)/node_
 .PHONY: test-npm
 test-npm: $(EDITOR_TEST)/node_modules/.package-lock.json ## install the npm package in an empty folder, follow docs/start.md, and test the package there
 	$(MAKE) npm DIST=$(OUT)/test-npm/dist NPM_PLATFORMS=
-	cd $(NPM_SOURCE) && node_modules/.bin/jiti test/package.test.ts
-	cd $(NPM_SOURCE) && node_modules/.bin/jiti test/board.test.ts && node_modules/.bin/jiti test/describe.test.ts
-	cd $(NPM_SOURCE) && WEFT_BIN='$(abspath $(BIN))' node_modules/.bin/jiti test/tools.test.ts
-	cd $(NPM_SOURCE) && WEFT_BIN='$(abspath $(BIN))' node_modules/.bin/jiti test/migrate.test.ts
-	cd $(NPM_SOURCE) && TARBALLS='$(abspath $(OUT))/test-npm/dist' $(INSTALL) redis-server -- node_modules/.bin/jiti test/mcp.test.ts
+	cd $(NPM_SOURCE) && WEFT_BIN='$(abspath $(BIN))' TARBALLS='$(abspath $(OUT))/test-npm/dist' $(INSTALL) redis-server -- \
+	  $(NODE_TEST) --test-concurrency 1 $(patsubst %,test/%.test.ts,package board describe tools migrate mcp)
 	cd $(EDITOR_TEST) && npm run --silent build:start && WEFT='$(abspath $(OUT))/test-npm' $(INSTALL) chromium -- \
-	  $(SHELL) -c 'CHROMIUM=$$(type -P "$${CHROMIUM:-chromium}" chromium-browser google-chrome | head -1) exec node dist/start.test.js'
+	  $(SHELL) -c 'CHROMIUM=$$(type -P "$${CHROMIUM:-chromium}" chromium-browser google-chrome | head -1) exec $(NODE_TEST) dist/start.test.js'
 
 WINE = '$(CURDIR)/integration/wine.sh' '$(abspath $(OUT))/wine'
 
 .PHONY: test-windows
 test-windows: $(call program,windows-amd64) $(NPM_LIBRARY) ## run one node of the Windows program under Wine (not part of CI)
 	$(INSTALL) wine gcc
-	cd $(NPM_SOURCE) && WEFT_EXE='$(abspath $<)' $(WINE) node_modules/.bin/jiti test/wine.test.ts
+	cd $(NPM_SOURCE) && WEFT_EXE='$(abspath $<)' $(WINE) $(NODE_TEST) test/wine.test.ts
 
 .PHONY: test-browser
 test-browser: test-deps build ## test the pages in Chromium, the generated schemas and the manual's tour
@@ -49,9 +46,9 @@ test-balancers: build ## run the configurations of docs/examples/balancers throu
 test-judge: $(JUDGE)/node_modules/.package-lock.json ## play the judge's fixed stories on a simulated node
 	cd $(JUDGE) && npm run --silent test
 
-.PHONY: test-merge
-test-merge: $(NPM_SOURCE)/node_modules/.package-lock.json ## test the browser module's text merge (MERGE_SEEDS=N for a longer run)
-	cd $(NPM_SOURCE) && node_modules/.bin/jiti test/merge.test.ts && node_modules/.bin/jiti test/merge-rules.test.ts
+.PHONY: test-module
+test-module: $(NPM_SOURCE)/node_modules/.package-lock.json ## run the browser module's unit tests, as `npm test` does (MERGE_SEEDS=N for a longer run)
+	cd $(NPM_SOURCE) && npm test --silent
 
 .PHONY: test-judge-long
 test-judge-long: build $(JUDGE)/node_modules/.package-lock.json ## play the judge's fixed stories on real processes, in every mode

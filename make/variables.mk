@@ -26,6 +26,7 @@ DOCKER_TESTS := integration/docker
 CHART_TESTS := integration/chart
 KUBE_TESTS := integration/kube
 NPM_CI     := npm ci --no-audit --no-fund --loglevel=error
+NODE_TEST  := node --test --test-reporter spec
 NPM_PACKAGES := $(addsuffix /node_modules/.package-lock.json,$(NODE_TESTS) $(JUDGE) $(EDITOR_TEST) $(EXAMPLE) $(APP_EXAMPLE)/page)
 NPM_LIBRARY := $(NPM_SOURCE)/dist/index.js
 INSTALL    := $(CURDIR)/integration/install.sh
