@@ -317,23 +317,32 @@ func (p *Partition) Evicted(has func(name string) bool) {
 	maps.DeleteFunc(p.users, func(name string, user roomUser) bool { return user == someClient && !has(name) })
 }
 
-// Lost passes on the position of the last entry before which Redis may have lost data. again says that
-// it has lost this owner's own writes.
-func (p *Partition) Lost(at replog.ID, again bool) {
+// Rewound says that Redis has lost this owner's own writes. Once it has them again, the owner calls [Partition.Lost].
+func (p *Partition) Rewound() {
 	if p == nil {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if again {
-		for _, r := range p.rooms {
-			// The owner saves the rooms that it has in memory again. The others are what Redis has now.
-			if r.tail, r.stored = (tail{erased: r.tail.erased}), (state{}); !r.resident {
-				r.Rewind(replog.ID{})
-			}
+	for _, r := range p.rooms {
+		// The owner saves the rooms that it has in memory again. The others are what Redis has now.
+		if r.tail, r.stored = (tail{erased: r.tail.erased}), (state{}); !r.resident {
+			r.Rewind(replog.ID{})
 		}
 	}
-	if again || at != p.lost {
+	p.lost = replog.ID{}
+	flow.Wake(p.readopt)
+}
+
+// Lost passes on the position of the last entry before which Redis may have lost data. If that is news, the rooms that
+// are now in Redis are compared with the archive.
+func (p *Partition) Lost(at replog.ID) {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if at != p.lost {
 		p.lost = at
 		flow.Wake(p.readopt)
 	}

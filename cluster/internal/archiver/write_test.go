@@ -244,7 +244,7 @@ func TestAnArchiveThatIsAheadGivesTheRoomItsChanges(t *testing.T) {
 		pass(interval)
 		r, ahead := n.open("r"), document("lost/N", 7)
 		s.check(s.direct.Save(s.ctx, "r", ahead))
-		n.Lost(n.entry(), false)
+		n.Lost(n.entry())
 		pass(0)
 		s.wantArchived("r", ahead)
 		if got := n.recovered.Load(); textOf(got) != textOf(ahead) {
@@ -286,7 +286,7 @@ func TestATailThatRedisHasLostIsWrittenAgain(t *testing.T) {
 		first, last := r.draw("a/N"), r.draw("b/N")
 		r.save()
 		s.redis.Del(s.ctx, keys.Due(partition), s.checkpoints.TailKey(partition, "r"))
-		a.Lost(replog.ID{}, true)
+		a.Rewound()
 		r.save()
 		a.kill()
 		s.start("b")
@@ -329,6 +329,26 @@ func TestRoomsAreRewrittenAfterAnArchiveRollback(t *testing.T) {
 		if got := n.Status(); got.Rollbacks != 1 {
 			s.Errorf("%+v", got)
 		}
+	})
+}
+
+// The room had no unarchived change, and is not in the new Redis yet when the archive's rollback is found.
+func TestRoomThatIsRestoredLateIsArchivedAgain(t *testing.T) {
+	virtual(t, func(s *testBackends) {
+		n, lost := s.start("a"), replog.ID{MS: 1}
+		n.Lost(lost)
+		earlier, r := s.objects.Clone(), n.open("r")
+		drawn := r.draw("k/N")
+		r.save()
+		pass(2 * interval)
+		s.objects.Restore(earlier)
+		s.redis.Del(s.ctx, append(s.checkpoints.RoomKeys(partition, "r"), keys.Rooms(partition))...)
+		n.Rewound()
+		pass(interval)
+		r.save()
+		n.Lost(lost)
+		pass(interval)
+		s.wantArchived("r", drawn)
 	})
 }
 

@@ -81,7 +81,7 @@ func (p *partition) run(c claimed) {
 	defer p.all.readers.remove(p.queue)
 	p.events.hooks.start()
 	if p.archive != nil && c.unknown == nil {
-		p.archive.Lost(c.base.Lost, false)
+		p.archive.Lost(c.base.Lost)
 		p.tasks.Go(func() { p.archive.Run(p.ctx) })
 	}
 	if err := p.load(c); err == nil {
@@ -380,7 +380,9 @@ func (p *partition) maintain() {
 	p.rooms.noteOldest()
 	p.saver.rewrite(p.loader.fetch)
 	p.saver.start(p.saver.mustTrim())
-	p.archive.Lost(p.replica.Lost, false)
+	if !p.replica.Restoring() { // a room that is not saved yet would be left out
+		p.archive.Lost(p.replica.Lost)
+	}
 }
 
 // stop stops the partition because of unreadable data.

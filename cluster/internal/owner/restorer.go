@@ -86,7 +86,7 @@ func (r *restorer) rewriteOnce(ctx context.Context) (replog.PartitionCheckpoint,
 	r.checkUpto(r.replica.Position) // Redis may have marks again that were removed
 	r.out.events.hooks.rewind()
 	names := r.replica.Adopt(base)
-	r.archive.Lost(r.replica.Lost, true)
+	r.archive.Rewound()
 	r.log.last = "" // accept any predecessor for the next entry
 	r.saver.schedule.Resume()
 	r.loader.memory.publishUrgency(false)
