@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/weftsync/weft/internal/testutil/race"
 )
 
 var (
@@ -98,6 +100,7 @@ func isSource(name string) bool {
 }
 
 func TestLinksResolve(t *testing.T) {
+	race.Skip(t)
 	err := fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:

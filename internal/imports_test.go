@@ -15,7 +15,7 @@ const module = "github.com/weftsync/weft/"
 // A name that ends in a slash is the folder of the names that follow it on its line.
 var layers = []string{
 	"internal/ flow internal/memory/ pieces internal/observe/ histogram internal/storage/ osfile transient internal/text/ jsonvalue naming setting shorttext usertext",
-	"internal/ engine/old transport/rawtcp internal/wire/ canvas envelope varint internal/testutil/ lists poll program testrand cluster/internal/ roomkey",
+	"internal/ engine/old transport/rawtcp internal/wire/ canvas envelope varint internal/testutil/ lists poll program race testrand cluster/internal/ roomkey",
 	"internal/ wire memory/budget storage/filestore text/yamlfile internal/observe/ journal overload trace internal/testutil/ redistest storeserver",
 	"internal/engine/rules room/protocol",
 	"internal/engine/ enginetest meta patch",

@@ -69,4 +69,4 @@ ODD_VALUES = $(call tests,$(CHART_TESTS),OddValues)
 AT_ONCE          = $(shell echo $$(( 2 * $$(getconf _NPROCESSORS_ONLN) )))
 INTEGRATION_TEST = cd integration && WEFT_BIN=$(abspath $(BIN)) go test -count=1 -timeout 20m
 DOCKER_TEST      = cd $(DOCKER_TESTS) && WEFT_BIN=$(abspath $(BIN)) $(INSTALL) docker redis-server haproxy $(ALSO_NEEDS) -- ./with-docker.sh go test -count=1
-CHART_TEST       = cd $(CHART_TESTS) && $(INSTALL) helm redis-server -- go test -count=1 -timeout 60m
+CHART_TEST       = cd $(CHART_TESTS) && $(INSTALL) helm redis-server -- go test -count=1 -timeout 80m

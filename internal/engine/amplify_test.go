@@ -10,6 +10,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -139,7 +140,7 @@ func patchMessage(list, patches string) string {
 
 // Small messages that used to be amplified. Each is sent repeatedly.
 func TestSmallMessagesAreNotAmplified(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	for _, list := range lists {
 		for name, next := range map[string]func(i int) string{
 			"long deltas": each(`{"k#":{"_exists":true,"f":{"__buf":1,"len":1000000,"runs":[]}}}`),
@@ -189,7 +190,7 @@ func TestSmallMessagesAreNotAmplified(t *testing.T) {
 // Accounted memory matches heap use within a factor of two, whatever the room holds or has
 // released.
 func TestAccountingMatchesMemoryUse(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -263,7 +264,7 @@ func costlyMessages(try func(name, before, message string)) {
 
 // They allocate up to 120 times their length. A copy for each part would be over 5,000 times.
 func TestMessageCostIsProportionalToLength(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	costlyMessages(func(name, before, message string) {
 		x := newAmplificationMeter(t)
 		x.message("a", before)
@@ -317,7 +318,7 @@ func megabyte(d *enginetest.Dice, list string) string {
 // FuzzAmplify sends arbitrary messages and checks the time taken, bytes stored and bytes sent
 // against the input size.
 func FuzzAmplify(f *testing.F) {
-	enginetest.SkipUnderRace(f)
+	race.Skip(f)
 	for seed := range uint64(10) {
 		f.Add(enginetest.Seeded(seed, 400).Take(400))
 	}

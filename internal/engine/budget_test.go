@@ -8,11 +8,12 @@ import (
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/testutil/race"
 )
 
 // Each message is short, and names much stored content. Its writer reconnects after every message.
 func TestShortEntriesDoNotCauseLargeBroadcasts(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	const delta = `{"__buf":1,"len":3000,"runs":[]}`
 	text := `{"_exists":true,"text":"` + strings.Repeat("x", 60_000) + `"}`
 	object := `{` + times(3000, func(i int) string { return fmt.Sprintf(`"%d":0.123456789`, i) }) + `}`

@@ -9,6 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/output"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -78,7 +79,7 @@ func TestEarlierEditionsGiveTheSameRooms(t *testing.T) {
 
 // The same holds under roles, also for authors, gaps and the record. The digests are those of release 0.5's engine.
 func TestEarlierEditionsGiveTheSameRoomsUnderRoles(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	for n, want := range map[int]string{3: "460bcd5054c6402f", 4: "49244926744a999a"} {
 		rooms := sha256.New()
 		for seed := range uint64(70) {

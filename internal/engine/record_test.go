@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/testutil/race"
 )
 
 // A key that may still be retried is not evicted. New keys are refused instead.
 func TestManyWritesWithKeys(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	s := NewState(nil, Limits{})
 	now := int64(1_000_000)
 	apply := func(r *request.Request) (int64, error) {

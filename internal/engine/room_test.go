@@ -8,6 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/testutil/race"
 )
 
 // Whatever a session does, the document's reported size stays under the limit.
@@ -28,7 +29,7 @@ func TestDocumentStaysWithinItsLimit(t *testing.T) {
 // The limit bounds memory only if a short value does not retain a long, since removed value from
 // the same message.
 func TestShortValuesDoNotRetainLongOnes(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	doc := document.New()
 	long := strings.Repeat("x", 256<<10)
 	for i := range 100 {

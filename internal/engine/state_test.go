@@ -11,6 +11,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/engine/output"
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -205,7 +206,7 @@ func compareEffects(t testing.TB, what string, got []string, want []decodedEffec
 }
 
 func TestStateFollowsProtocol(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	compared, seeds := 0, 40
 	if testing.Short() {
 		seeds = 8

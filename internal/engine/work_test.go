@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/internal/wire"
 )
 
 // The second delta is costly only if a string is stored, so the engine finds out partway through.
 func TestTooMuchWorkIsRolledBack(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	const (
 		deltas = `{"k":{"a":{"__buf":1,"len":1,"runs":[]},"b":{"__buf":1,"len":160,"runs":[]}}}`
 		fit    = 1<<21 - 2*4 - 160/16 // the limit, less the steps for two deltas and for splitting the string

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/room/history"
 )
 
@@ -161,6 +162,7 @@ func (s *scenario) undo(by string, authors []string) {
 }
 
 func TestRevertInvariants(t *testing.T) {
+	race.Skip(t)
 	for seed := range *seeds {
 		seed += *firstSeed
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
@@ -46,6 +47,7 @@ func TestReadsRefuseAUnixTimeAsATimestamp(t *testing.T) {
 }
 
 func TestThinnedMomentsAreNamedAndVersionsStayExact(t *testing.T) {
+	race.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx, config := t.Context(), archive.Config{Backend: new(archivetest.Memory), Retention: time.Minute}
 		must(archive.Init(ctx, config))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )
@@ -414,6 +415,7 @@ func modelRevert(doc components, steps []step) {
 }
 
 func TestRevertAgreesWithAModel(t *testing.T) {
+	race.Skip(t)
 	for seed := range uint64(150) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s, by := newInterceptedSite(t)

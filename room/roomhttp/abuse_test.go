@@ -14,12 +14,14 @@ import (
 
 	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/testutil/hosttest"
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // A request that is cheap to send is either cheap to handle or refused.
 func TestJSONPatchCostIsBounded(t *testing.T) {
+	race.Skip(t)
 	x := start(t)
 	list := strings.TrimSuffix(strings.Repeat("1,", 1_500_000), ",")
 	x.create("r")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/internal/testutil/testrand"
 )
 
@@ -56,6 +57,7 @@ func TestRingIsDeterministic(t *testing.T) {
 
 // The digest is that of the library's version that Parameters names. A cluster must not mix placements.
 func TestLibraryPlacesMembersAsParametersSay(t *testing.T) {
+	race.Skip(t)
 	digest := sha256.New()
 	for _, version := range []int{1, format.Packed} {
 		for n := 1; n <= 50; n++ {
@@ -68,6 +70,7 @@ func TestLibraryPlacesMembersAsParametersSay(t *testing.T) {
 }
 
 func TestRingSpreads(t *testing.T) {
+	race.Skip(t)
 	t.Run("version 1", func(t *testing.T) { testSpread(t, 1, 1.25) })
 	t.Run("version 6", func(t *testing.T) { testSpread(t, format.Packed, 1.05) })
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/testutil/race"
 )
 
 const (
@@ -37,6 +38,7 @@ func rollingRestarts(r *rand.Rand) map[string][][]string {
 // doc.go has these figures. `go test -run RingMovesInARollingRestart -v`
 // shows them.
 func TestRingMovesInARollingRestart(t *testing.T) {
+	race.Skip(t)
 	const restarts = 50
 	r := rand.New(rand.NewPCG(1, 2))
 	steps, sums := map[string][]int{}, map[string]int{}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/observe/overload"
+	"github.com/weftsync/weft/internal/testutil/race"
 )
 
 const µs = time.Microsecond
@@ -34,6 +35,7 @@ func inWorld(t *testing.T, rooms, size int, cost, distance time.Duration, test f
 
 // A load is a multiple of what the node can do without slowing its pages.
 func TestSteadyLoadKeepsEditsQuick(t *testing.T) {
+	race.Skip(t)
 	for _, load := range []float64{0.7, 1.2, 2, 4} {
 		for stall, prepare := range map[time.Duration]func(*world){0: func(*world) {}, maxStall: (*world).stallOften} {
 			t.Run(fmt.Sprint(load, " with stalls of ", stall), func(t *testing.T) {

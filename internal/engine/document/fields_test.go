@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/testutil/race"
 )
 
 // Several documents, created from each other's snapshots, change, delete, recreate and roll back
@@ -81,7 +82,7 @@ func TestComponentWithManyFields(t *testing.T) {
 
 // An edit after a snapshot copies only a small part of a large component.
 func TestEditOfALargeComponentCopiesLittle(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	var fields strings.Builder
 	const n = 300_000
 	for i := range n {

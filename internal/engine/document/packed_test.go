@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -66,7 +67,7 @@ func observe(t testing.TB, d *Document, since int64) string {
 
 // Two documents get the same random edits. One is never packed, and the other is packed and reloaded at random.
 func TestPackedDocumentsBehaveLikeUnpackedOnes(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	for seed := range uint64(12) {
 		dice, plain, packed := enginetest.Seeded(seed, 12_000), New(), New()
 		maxPacked := 0
@@ -225,6 +226,7 @@ func TestSlabsArePackedOnceTheyAreIdle(t *testing.T) {
 }
 
 func TestResidentMemoryCoversTheHeap(t *testing.T) {
+	race.Skip(t)
 	heap := func() int {
 		var m runtime.MemStats
 		runtime.GC()

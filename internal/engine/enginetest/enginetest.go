@@ -4,21 +4,11 @@ package enginetest
 import (
 	"encoding/json"
 	"reflect"
-	"runtime/debug"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/weftsync/weft/internal/wire"
 )
-
-// SkipUnderRace skips a long test of one goroutine under the race detector, which makes it ten times slower and can
-// find nothing in it. `make test` also runs this package without the detector.
-func SkipUnderRace(t testing.TB) {
-	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		t.Skip("runs only without the race detector")
-	}
-}
 
 // Message parses a message.
 func Message(t testing.TB, text string) *wire.Message {

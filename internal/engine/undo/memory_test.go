@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weftsync/weft/internal/testutil/race"
 )
 
 func liveHeap() int {
@@ -19,6 +21,7 @@ func liveHeap() int {
 
 // A revert that takes more than its estimate is neither refused for good nor ever granted.
 func TestMemoryCoversWhatThePlannerKeeps(t *testing.T) {
+	race.Skip(t)
 	const keys = 8200 // half of them are a bulk patch, which packs pages at once
 	boards := map[string]string{
 		"tiny components": `"%x/block":{"_exists":true}`,

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/internal/wire"
 )
 
@@ -51,7 +52,7 @@ func checkArray(t *testing.T, what string, a *array, want []string) {
 var longText = `"` + strings.Repeat("long", 40) + `"`
 
 func TestArrayAgainstAPlainList(t *testing.T) {
-	enginetest.SkipUnderRace(t)
+	race.Skip(t)
 	lengths := []int{0, 1, 2, 64, 127, 128, 129, 130, 255, 256, 257, 300, 384, 385, 600}
 	for seed := range uint64(40) {
 		d := enginetest.Seeded(seed, 4000)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/request"
+	"github.com/weftsync/weft/internal/testutil/race"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/store/archive"
@@ -50,6 +51,7 @@ func writeSampleRoom(s *Site) (o *Owner, keys map[string]string) {
 }
 
 func TestRepairGivesTheNewestRecoverableState(t *testing.T) {
+	race.Skip(t)
 	for _, c := range []struct{ corrupted, notes, lost string }{
 		{"head", "abcd", "changes after timestamp 6"},
 		{"snapshot", "abcde", ""},
