@@ -184,7 +184,10 @@ for (const way of [
     if (isOffline) await tab.comeBack(patch)
     await tab.settle()
     const text = way.startsWith('before') ? 'bob' : 'bob too'
-    const told = tab.events.map(({ key, error, rule, values }) => [key, error ? /same id/.test(String(error)) : [rule, values.text]])
+    const told = tab.events.map(({ key, error, rule, values }) => [
+      key,
+      error instanceof Error ? error.message.includes('same id') : [rule, (values as { text: string }).text],
+    ])
     assert.deepEqual(told, [[`${id}/Pin`, true], ...(way.endsWith('removed') ? [] : [[`${id}/Pin`, ['conflict', text]]])])
     assert.deepEqual(tab.room.state, { 'n/Note': { ...note, x: 5 }, [key]: data })
 
@@ -268,7 +271,7 @@ await test('a whole id of 36 bytes may change its components, also after a delet
   assert.deepEqual(await tab.stored(), [`${id}/Pin`])
   tab.canvas.removeEntity(id)
   await tab.stored()
-  tab.create(id, components.Box as typeof Note)
+  tab.create(id, components.Box)
   assert.deepEqual([await tab.stored(), tab.events], [[`${id}/Box`], []])
 })
 
