@@ -75,10 +75,7 @@ test: ## run the Go tests, the published client, the judge and a real cluster (n
 .PHONY: test-long
 test-long: ## run everything that CI adds to `make test` (needs root, and installs programs)
 	@integration/stages.sh 'programs build-shared'
-	@status=0; \
-	integration/stages.sh '$(LONG_WAITING)' '$(LONG_LIGHT)' -- '$(LONG_COMPUTING)' '$(LONG_CHECKING)' || status=$$?; \
-	integration/stages.sh '$(LONG_KUBE)' '$(LONG_PAGES)' '$(LONG_EDITORS)' || status=$$?; \
-	exit $$status
+	@integration/stages.sh '$(LONG_WAITING)' '$(LONG_LIGHT)' -- '$(LONG_COMPUTING)' '$(LONG_CHECKING)'
 
 .PHONY: test-release
 test-release: ## run the stages that guard a release, as CI does every night (installs programs)

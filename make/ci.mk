@@ -1,27 +1,23 @@
 ##@ The stages of CI
 
 # The stages that wait most come first, while the programs of the later stages are compiled beside them.
-# The light stages hardly load the machine, and run beside the first stage.
+# The light stages hardly load the machine, and run beside the first stage. Kubernetes and the browsers each keep
+# two slow cores busy, so they take turns.
 LONG_LIGHT     := test-balancers test-monitoring test-platform test-embedding
-LONG_WAITING   := test-docker test-compose test-faults kube-images test-race
+LONG_WAITING   := test-docker test-compose test-faults test-race kube-test test-browser test-ordinary test-npm
 LONG_COMPUTING := build-race s3-server lint
 LONG_CHECKING  := chart-test
-# Then three lists share the machine, each of which waits half of its time. They need no Docker, whose new network
-# interfaces make Chromium drop its requests.
-LONG_KUBE    := kube-test
-LONG_PAGES   := test-browser test-npm
-LONG_EDITORS := test-ordinary
 
 RELEASE_WAITING   := test-judge-long test-valkey test-seaweedfs test-attacks test-requests test-benchmarks test-install test-clouds
 RELEASE_COMPUTING := emulators test-reproducible test-macos
 RELEASE_CHECKING  := chart-test-odd test-simulator
 
 # These only prepare later stages.
-PREPARATIONS := build-race s3-server emulators kube-images
+PREPARATIONS := build-race s3-server emulators
 
 .PHONY: list-stages list-release-stages
 list-stages: ## print the stages of .ci/run, which GitHub runs as parallel jobs
-	@echo test $(filter-out $(PREPARATIONS),$(LONG_WAITING) $(LONG_LIGHT) $(LONG_COMPUTING) $(LONG_CHECKING) $(LONG_KUBE) $(LONG_PAGES) $(LONG_EDITORS))
+	@echo test $(filter-out $(PREPARATIONS),$(LONG_WAITING) $(LONG_LIGHT) $(LONG_COMPUTING) $(LONG_CHECKING))
 
 list-release-stages: ## print the stages of `make test-release`
 	@echo $(filter-out $(PREPARATIONS),$(RELEASE_WAITING) $(RELEASE_COMPUTING) $(RELEASE_CHECKING))

@@ -36,13 +36,9 @@ chart-test-odd: ## render the chart with ten plausible mistakes in each value
 
 KUBE_COMMAND = go test -count=1 -timeout 45m -v -run $(call tests,$(KUBE_TESTS),Kubernetes\b) .
 
-.PHONY: kube-images
-kube-images: bin/kube-images.tar ## build the images of the Kubernetes test (needs Docker)
-bin/kube-images.tar: $(BINARY_NEEDS) Dockerfile bin/ca-certificates.crt $(KUBE_TESTS)/images.sh
-	$(INSTALL) $(KUBE_PROGRAMS) -- $(DOCKER_TESTS)/with-docker.sh $(KUBE_TESTS)/images.sh $(abspath $@)
-
 .PHONY: kube-test
-kube-test: bin/kube-images.tar npm-packages ## test the chart in a local Kubernetes with 200 clients (needs root); see bin/kube-report.md
+kube-test: bin/ca-certificates.crt npm-packages ## test the chart in a local Kubernetes with 200 clients (needs root); see bin/kube-report.md
+	$(INSTALL) $(KUBE_PROGRAMS) -- $(DOCKER_TESTS)/with-docker.sh $(KUBE_TESTS)/images.sh $(abspath bin/kube-images.tar)
 	cd integration && $(INSTALL) $(KUBE_PROGRAMS) -- go test -count=1 ./helmupgrade -apiserver
 	@# The cluster's network has no way out, so the test's modules are fetched first.
 	cd $(KUBE_TESTS) && go mod download
