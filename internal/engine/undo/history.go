@@ -223,6 +223,12 @@ func (w *write) revertedTo(s *meta.Source, gone absenceFunc) *write {
 		return rest
 	case pinned == nil && !rest.isSet() && gives(w.previous, w.first): // a singleton has kept its new field, but not the target
 		return w.previous
+	case rest == w.previous: // the revert's history began later, and hid that the write had been undone already
+		for undone := rest; undone.previous != nil; undone = undone.previous {
+			if selects(undone) && undone.previous.equals(w) {
+				return undone.previous
+			}
+		}
 	}
 	return cmp.Or(pinned, w.over(rest))
 }
