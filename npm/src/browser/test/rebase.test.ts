@@ -387,6 +387,16 @@ await test('words that overlap, or whose note is gone, come in an event', async 
   }
 })
 
+await test('words whose note is gone come once and whole, also if their beginning was on its way', async () => {
+  const tab = await editorTab()
+  await tab.type('one th')
+  tab.client.connection.stop()
+  await tab.type('one three')
+  await tab.comeBack({ 'n/text': { _exists: false } })
+  await tab.settle()
+  assert.deepEqual([told(tab), tab.client.state.status], [[['deleted', 'one three']], 'saved'])
+})
+
 await test('a deletion of words that someone else has changed gives way, and the user is told', async () => {
   const tab = await editorTab()
   tab.client.connection.stop()
