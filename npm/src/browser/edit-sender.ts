@@ -83,8 +83,8 @@ export class EditSender {
   #contradicted: string[] = []
   /** Whether the document has been fetched again for that reason, and no edit has been applied since. */
   #hasRefetched = false
-  /** By tab and text, the number of the last edit whose words the user has got back from a deleted component. */
-  readonly #handedBack = new Map<string, number>()
+  /** By text, the words that the user has last got back from a deleted component. */
+  readonly #handedBack = new Map<string, string>()
 
   constructor(
     readonly owner: EditSenderOwner,
@@ -174,17 +174,17 @@ export class EditSender {
       if (changed.length > 0 && !isInDoubt(edit)) edit.merges = (edit.merges ?? 0) + 1
       for (const key of changed) this.owner.screen?.onMerged(key, bases[key], edit.bases?.[key])
       changed.forEach(pending.onChange)
-      this.owner.onRefused(refusals.filter((refusal) => this.#isNews(edit, refusal)))
+      this.owner.onRefused(refusals.filter((refusal) => this.#isNews(refusal)))
     }
     if (pending.edits.length === 0) this.#handedBack.clear()
   }
 
-  /** An edit in doubt meets a deletion only after the edits behind it, which had the same text with more typing. */
-  #isNews({ tab, number }: Edit, { rule, key, field }: Refusal): boolean {
+  /** An edit in doubt meets a deletion only after the edits behind it, which may have had its words with more typing. */
+  #isNews({ rule, key, field, words = '' }: Refusal): boolean {
     if (rule !== 'deleted') return true
-    const text = JSON.stringify([tab, key, field])
-    if (number <= (this.#handedBack.get(text) ?? 0)) return false
-    this.#handedBack.set(text, number)
+    const text = JSON.stringify([key, field])
+    if (this.#handedBack.get(text)?.includes(words)) return false
+    this.#handedBack.set(text, words)
     return true
   }
 
