@@ -17,8 +17,8 @@ const isConflictMark = (name: string) => name.startsWith(conflictMark)
 export class Screen {
   /** By key, the values on which the user's next change builds. */
   readonly #known = new Map<string, Fields>()
-  /** By key, the changes of other people that may not show, since the user has made the same. The history has yet to get them. */
-  readonly #crossed = new Map<string, [from: Fields, to: Fields][]>()
+  /** By key, what must be done to the history once it has the user's latest changes. */
+  readonly #due = new Map<string, (() => void)[]>()
 
   constructor(
     readonly world: StoreInternals,
@@ -33,8 +33,8 @@ export class Screen {
   beforeShow(key: string, data: Fields | undefined): void {
     const rules = rulesOf(this.pending, key)
     if (isEmpty(rules)) return
-    for (const [from, to] of this.#crossed.get(key) ?? []) this.#rebaseSteps(key, from, to)
-    this.#crossed.delete(key)
+    for (const fit of this.#due.get(key) ?? []) fit()
+    this.#due.delete(key)
     if (!data && !isSingleton(key)) {
       // If it comes back with other people's changes, the steps that have it must get those.
       if (!this.world.steps().some((patch) => key in patch)) this.#known.delete(key)
@@ -63,7 +63,12 @@ export class Screen {
   onMerged(key: string, from: Fields = {}, to: Fields = {}): void {
     const rules = rulesOf(this.pending, key)
     const moved = pick(from, (name, value) => rules[name] && kindOf(rules[name]).isIdempotent && name in to && !equal(value, to[name]))
-    if (!isEmpty(moved)) this.#crossed.set(key, [...(this.#crossed.get(key) ?? []), [moved, pick(to, (name) => name in moved)]])
+    const found = pick(to, (name) => name in moved)
+    if (!isEmpty(moved)) this.#beforeNextShow(key, () => this.#rebaseSteps(key, moved, found))
+  }
+
+  #beforeNextShow(key: string, fit: () => void): void {
+    this.#due.set(key, [...(this.#due.get(key) ?? []), fit])
   }
 
   /** Takes an entity out of the history. */
@@ -167,8 +172,12 @@ export class Screen {
     const merged = { ...change, bases: { ...bases } }
     const refusals = rebase(merged, (key) => (created.has(entityOf(key)) ? null : pending.tryView(key)))
     for (const key in bases) this.onMerged(key, bases[key], merged.bases[key])
-    for (const refusal of refusals.filter(({ rule }) => rule === 'conflict'))
-      this.onConflict(refusal, change, bases[refusal.key] ?? {}, pending.tryView(refusal.key) ?? {})
+    for (const refusal of refusals.filter(({ rule }) => rule === 'conflict')) {
+      const { key, field = '', values } = refusal
+      this.onConflict(refusal, change, bases[key] ?? {}, pending.tryView(key) ?? {})
+      // The history has yet to record this very change.
+      if (values._exists !== false) this.#beforeNextShow(key, () => this.#forgetRemoval(key, field, bases[key]?.[field], values[field]))
+    }
     return refusals
   }
 

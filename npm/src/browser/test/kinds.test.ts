@@ -137,6 +137,18 @@ await test('only words hold up a deletion, and only words are reported when thei
   }
 })
 
+await test('a removal that loses in its own frame is not undone, which would double the word', async () => {
+  const tab = await open(merge)
+  tab.others({ [key]: { text: 'Plan\nship' } })
+  tab.frame()
+  tab.others({ [key]: { text: 'Plan\nship on Monday' } })
+  await tab.set(key, { text: 'Plan\n' })
+  await tab.settle()
+  await tab.undo()
+  await tab.settle()
+  assert.deepEqual([tab.room.state[key]!.text, tab.events.map(({ rule }) => rule)], ['Plan\nship on Monday', ['conflict']])
+})
+
 await test('the redo of a deletion leaves the whole text in which someone has written since', async () => {
   for (const isOnline of [true, false]) {
     const tab = await open(merge)
