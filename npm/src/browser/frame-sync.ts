@@ -261,7 +261,7 @@ export class FrameSync {
     if (!isEmpty(forRoom)) {
       const undone = isUndo ? this.screen.undoneIn(forRoom) : undefined
       const claims = [...created].flatMap((id) => this.#entities.claimsOf(id, forRoom, cut.has(id)))
-      this.pending.add(forRoom, { undone, emptied: this.#entities.emptiedBy(forRoom), claims })
+      this.pending.add(forRoom, { undone, hasUndo: isUndo, emptied: this.#entities.emptiedBy(forRoom), claims })
       this.owner.pacer.onEdit()
     }
     return recorded

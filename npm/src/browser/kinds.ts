@@ -1,6 +1,6 @@
 // The kinds of value whose concurrent changes are merged. A field without a rule has none of them, and its last write wins.
 import { cleanHtml } from './editor/html.js'
-import { hasNewWords, hasRemovedLetters, mergeText, wordsOf } from './merge.js'
+import { hasAddedTwice, hasNewWords, hasRemovedLetters, mergeText, wordsOf } from './merge.js'
 import { equal } from './patch.js'
 
 /** How one field is merged. An edit carries the rules of its fields, so that a sender without the store can merge it. */
@@ -32,6 +32,8 @@ export interface Kind<T = unknown> {
   hasUnseenWords?(base: T, theirs: T): boolean
   /** Reports whether a change has removed something that a merge could add twice, if both an undo and the room brought it back. */
   hasRemoved?(old: T, next: T): boolean
+  /** Reports whether a merge has something twice that both sides have added. */
+  hasAddedTwice?(base: T, mine: T, theirs: T, merged: T): boolean
   /** Whether a change travels as a delta, which the room merges itself. Any other change is a conditional edit. */
   isDelta?: boolean
   /** Whether a change is a difference, so that no value shows whether the room has had it. */
@@ -63,6 +65,8 @@ function textKind(isHtml: boolean, clean: (text: string) => string): Kind<string
     wordsOf: (text) => wordsOf(text, isHtml),
     hasUnseenWords: (base, theirs) => hasNewWords(wordsOf(base, isHtml), wordsOf(theirs, isHtml)),
     hasRemoved: (old, next) => hasRemovedLetters(wordsOf(old, isHtml), wordsOf(next, isHtml)),
+    hasAddedTwice: (base, mine, theirs, merged) =>
+      hasAddedTwice(wordsOf(base, isHtml), wordsOf(mine, isHtml), wordsOf(theirs, isHtml), wordsOf(merged, isHtml)),
     isTyped: true,
   }
 }

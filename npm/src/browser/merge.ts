@@ -50,6 +50,23 @@ export function hasNewWords(old: string, next: string): boolean {
   return old !== next && hunksOf(filled(old), filled(next)).some(({ start, end }) => start < end)
 }
 
+/** Reports whether a merged plain text has words twice because both sides have added mostly the same ones at one place. */
+export function hasAddedTwice(base: string, mine: string, theirs: string, merged: string): boolean {
+  const wordsIn = (text: string) => piecesIn(text).filter((piece) => /[^\s\p{P}]/u.test(piece))
+  const [old = [], own = [], other = [], result = []] = [base, mine, theirs, merged].map(wordsIn)
+  const additionsIn = (next: string[]) =>
+    hunksOf(old, next).map(({ from, to, start, end }) => ({ from, to, words: next.slice(start, end) }))
+  const countIn = (words: string[], word: string) => words.filter((each) => each === word).length
+  const isDoubled = (word: string) => countIn(result, word) > Math.max(countIn(own, word), countIn(other, word))
+  const theirAdditions = additionsIn(other)
+  return additionsIn(own).some((a) =>
+    theirAdditions.some((b) => {
+      const shared = a.from <= b.to && b.from <= a.to ? a.words.filter((word) => b.words.includes(word)) : []
+      return 2 * shared.length > Math.min(a.words.length, b.words.length) && shared.some(isDoubled)
+    }),
+  )
+}
+
 /** Reports whether a plain text lacks any letter or line break of an earlier one. */
 export function hasRemovedLetters(old: string, next: string): boolean {
   let at = 0

@@ -110,6 +110,7 @@ function join(edit: Edit, later: Change & Pick<Edit, 'versions'>): void {
     const touched = new Set(Object.keys(edit.patch).map(entityOf)) // the user replaces these
     edit.claims = [...(edit.claims ?? []), ...later.claims.filter((key) => !touched.has(entityOf(key)))]
   }
+  if (later.hasUndo) edit.hasUndo = true
   if (later.blind?.length) edit.blind = [...new Set([...(edit.blind ?? []), ...later.blind])]
   const deleted = pick(
     edit.patch,
@@ -190,7 +191,7 @@ export class Pending {
    * Adds the changes of a frame, and returns their edit. They join the last edit if that is unsent, under a new number: another tab may
    * have sent its stored form. An undo or a redo has `undone`.
    */
-  add(patch: Patch, intent: Pick<Change, 'undone' | 'emptied' | 'claims'> = {}): Edit {
+  add(patch: Patch, intent: Pick<Change, 'undone' | 'hasUndo' | 'emptied' | 'claims'> = {}): Edit {
     const { undone } = intent
     const sealed = undone ? this.sealedEdits : []
     const blind = Object.keys(patch).filter((key) => sealed.some((edit) => hasRemovedWords(edit, key)))

@@ -1,7 +1,7 @@
 // The one step by which a change meets other people's: a three-way merge of each field that has a rule (kinds.ts). It serves the user's
 // changes to a screen that lags, the pending edits, and the steps of the undo history.
 import { conflictWith, kindOf, usableValue } from './kinds.js'
-import type { FieldRule, MergeRules } from './kinds.js'
+import type { FieldRule, Merged, MergeRules } from './kinds.js'
 import { changedFields, componentNameOf, entityOf, equal, isEmpty, isSingleton, omit } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import type { Refusal } from './types.js'
@@ -18,6 +18,8 @@ export interface Change {
   merge?: MergeRules
   /** The keys whose deletion is an undo. If such a component must stay, the user's own words still go. */
   undone?: string[]
+  /** Whether an undo or a redo is a part of it. */
+  hasUndo?: boolean
   /** The keys in which it may take back the removals of an earlier edit. That edit is merged apart, so they may have lost. */
   blind?: string[]
   /** The entities that it leaves without a component, as far as its user has seen. */
@@ -198,17 +200,26 @@ export function rebaseEntry(change: Change, key: string, data: Fields, isUndo = 
 }
 
 function mergeField(change: Change, fieldChange: FieldChange, data: Fields, isUndo: boolean): Refusal | undefined {
-  const { key, field, rule, base, mine } = fieldChange
+  const { key, field, base } = fieldChange
   const theirs = valueIn(data, fieldChange)
   if (theirs === base) return undefined
   setBase(change, key, { [field]: theirs }) // also for an equal list, so that the next comparison is quick
   if (equal(theirs, base)) return undefined
-  const mayDouble = change.blind?.includes(key) && addsWords(fieldChange) && !equal(mine, theirs)
-  const { value, conflict } = mayDouble
-    ? conflictWith(theirs, 'someone else has changed the text that the undo builds on', typedWords(fieldChange))
-    : kindOf(rule).merge(base, mine, theirs, rule, isUndo)
+  const { value, conflict } = mergeValues(change, fieldChange, theirs, isUndo)
   change.patch[key] = { ...change.patch[key], [field]: value }
   return conflict && refusalOf(fieldChange, 'conflict', conflict.problem, conflict.words)
+}
+
+/** Words that an undo brings back may be in the room already: their removal has lost, or someone else has made and undone it too. */
+function mergeValues(change: Change, fieldChange: FieldChange, theirs: unknown, isUndo: boolean): Merged<unknown> {
+  const { key, rule, base, mine } = fieldChange
+  const kind = kindOf(rule)
+  if (change.blind?.includes(key) && addsWords(fieldChange) && !equal(mine, theirs))
+    return conflictWith(theirs, 'someone else has changed the text that the undo builds on', typedWords(fieldChange))
+  const merged = kind.merge(base, mine, theirs, rule, isUndo)
+  if ((isUndo || change.hasUndo) && kind.hasAddedTwice?.(base, mine, theirs, merged.value))
+    return conflictWith(theirs, 'someone else has brought back the same words', typedWords(fieldChange))
+  return merged
 }
 
 /** Drops the changes to a component that someone has deleted, and returns those that had words. */

@@ -160,7 +160,7 @@ export class Screen {
   merge(patch: Patch, isUndo: boolean, created: Set<string>): Refusal[] {
     const { pending } = this
     const bases: Patch = {}
-    const change: Change = { patch, bases, merge: pending.merge, undone: isUndo ? this.undoneIn(patch) : [] }
+    const change: Change = { patch, bases, merge: pending.merge, hasUndo: isUndo, undone: isUndo ? this.undoneIn(patch) : [] }
     for (const [key, entry] of Object.entries(patch)) {
       const known = this.#known.get(key)
       if (isUndo && entry._exists) bases[key] = { ...entry, _exists: false }

@@ -36,6 +36,7 @@ export class Person {
   readonly #actions: [string, number, Action][] = [
     ['begins to type', 30, (tab) => this.#placeCaret(tab)],
     ['types on', 14, () => (this.#keysLeft = 2 + this.random.below(12))],
+    ['deletes the last word', 8, (tab) => this.#deleteLastWord(tab)],
     ['creates a shape', 4, (tab) => this.#create(tab)],
     ['deletes a shape', 3, (tab) => this.#delete(tab)],
     ['moves a shape', 5, (tab) => this.#move(tab)],
@@ -98,6 +99,19 @@ export class Person {
     } else {
       tab.type(0, random.oneIn(4) ? random.pick([' ', ' ', ' ', ' ', '. ', '\n'])! : ledger.newLetter(tab))
     }
+  }
+
+  /** Two people may well do this at once, and then undo it. */
+  #deleteLastWord(tab: Tab): void {
+    const [field] = this.browser.app.texts
+    const key = this.#pickKey(tab, field.component)
+    if (!key) return
+    const text = tab.textAt(key, field)!
+    const [word] = /\s?\S*$/.exec(text)!
+    tab.caret = { key, field, text, at: text.length }
+    this.#editedAt = clock.now
+    this.ledger.removed(tab, lettersIn(word))
+    tab.type(word.length, '')
   }
 
   #edit(tab: Tab, change: () => void): void {

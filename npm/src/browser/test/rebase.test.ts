@@ -417,6 +417,41 @@ await test('the undo of a deletion of words that has lost a conflict does not do
   assert.deepEqual([await tab.settle(), tab.shows()], [[], 'one two and more'])
 })
 
+for (const when of ['before', 'on a screen that lags', 'offline'])
+  await test(`words that two users delete and bring back are there once, if the other is first: ${when}`, async () => {
+    const tab = await editorTab()
+    tab.others(says('one'))
+    await tab.type('one')
+    await tab.settle()
+    tab.frame()
+    const undoneAndMore = says('one two three')
+    if (when === 'offline') tab.client.connection.stop()
+    if (when === 'before') tab.others(undoneAndMore)
+    tab.frame()
+    if (when === 'on a screen that lags') tab.others(undoneAndMore)
+    tab.store.undo()
+    tab.frame()
+    if (when === 'offline') await tab.comeBack(undoneAndMore)
+    await tab.settle()
+    assert.deepEqual([tab.shows(), told(tab)], ['one two three', [['conflict', 'one two']]])
+  })
+
+for (const [theirs, undone] of [
+  ['one', 'one two the cat'],
+  ['the one', 'the one two the cat'],
+  ['one the dog', 'one the dog two the cat'],
+])
+  await test(`an undo brings deleted words back beside others that are only alike: ${theirs}`, async () => {
+    const tab = await editorTab(newBrowser(), new StandInRoom({ ...board, 'n/text': { _exists: true, content: 'one two the cat' } }))
+    tab.others(says('one'))
+    await tab.type('one')
+    await tab.settle()
+    tab.others(says(theirs!))
+    await tab.undo()
+    await tab.settle()
+    assert.deepEqual([tab.shows(), told(tab)], [undone, []])
+  })
+
 await test('words that the room had stored before others changed them raise nothing', async () => {
   const tab = await editorTab()
   await tab.type('one three')
