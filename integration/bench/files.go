@@ -89,7 +89,7 @@ func measureUploads(t *trial) (r uploadsRun) {
 		r.without = percentile(append(before, editors.take().acks...), 99)
 		r.during = percentile(during, 99)
 	})
-	r.peak = 1024 * numberAfter(readProc(fmt.Sprint(node.PID(), "/status")), "VmHWM:")
+	r.peak = peakResidentMemory(node.PID())
 	return r
 }
 

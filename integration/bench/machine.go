@@ -28,6 +28,11 @@ func residentMemory(pid int) float64 {
 	return 1024 * numberAfter(readProc(fmt.Sprint(pid, "/status")), "VmRSS:")
 }
 
+// peakResidentMemory returns the most that residentMemory has been.
+func peakResidentMemory(pid int) float64 {
+	return 1024 * numberAfter(readProc(fmt.Sprint(pid, "/status")), "VmHWM:")
+}
+
 // kernelMemory returns the bytes in kernel slabs and socket buffers.
 func kernelMemory() float64 {
 	_, tcp, _ := strings.Cut(readProc("net/sockstat"), "TCP:")

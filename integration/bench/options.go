@@ -37,7 +37,7 @@ type options struct {
 	module            bool
 	chart, profiles   string
 	sides             []string // of the part core
-	users             int      // its fixed load, or 0
+	users, guess      int      // its fixed load, and where its search begins, or 0
 
 	// Flags of the archive and history suites; the boards and scale suites have boards too.
 	boards, rooms   int
@@ -59,12 +59,12 @@ func (o *options) publishedFlag(flags *flag.FlagSet) {
 
 // onlyFlag defines --only, which selects among the named parts of a suite.
 func (o *options) onlyFlag(flags *flag.FlagSet, names []string) {
-	choiceFlag(flags, &o.only, "only", "`parts`", names)
+	choiceFlag(flags, &o.only, "only", "`parts`", names, "all")
 }
 
 // choiceFlag defines a flag that takes some of the names. An empty choice stands for all of them.
-func choiceFlag(flags *flag.FlagSet, chosen *[]string, flagName, what string, names []string) {
-	flags.Func(flagName, what+", separated by commas: "+strings.Join(names, ", ")+" (default all)", func(list string) error {
+func choiceFlag(flags *flag.FlagSet, chosen *[]string, flagName, what string, names []string, byDefault string) {
+	flags.Func(flagName, what+", separated by commas: "+strings.Join(names, ", ")+" (default "+byDefault+")", func(list string) error {
 		*chosen = strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
 		for _, name := range *chosen {
 			if !slices.Contains(names, name) {

@@ -49,7 +49,8 @@ func scaleFlags(flags *flag.FlagSet, o *options) func() error {
 	o.onlyFlag(flags, collect(scaleParts, func(p scalePart) string { return p.name }))
 	flags.StringVar(&o.against, "against", "", "another weft `program`, measured in turns with the first: in the parts that --only names, or else in core, nodes, cost, boards and light")
 	o.publishedFlag(flags)
-	choiceFlag(flags, &o.sides, "sides", "the `servers` of the part core", []string{"published", "single", "cluster"})
+	choiceFlag(flags, &o.sides, "sides", "the `servers` of the part core", []string{"published", "single", "cluster", "pod", "postgres"}, "the first three")
+	flags.IntVar(&o.guess, "guess", 0, "the `users` at which the part core begins its first search")
 	flags.IntVar(&o.users, "users", 0, "the part core measures so many `users`, and does not search for a limit")
 	flags.StringVar(&o.profiles, "profiles", "", "a `folder` for each node's execution trace and its CPU and allocation profiles, taken under --users and in the part kill")
 	flags.Float64Var(&o.quota, "quota", defaultQuota(runtime.NumCPU()), "the CPU quota of each node, in `cores`")
@@ -65,7 +66,8 @@ func scaleFlags(flags *flag.FlagSet, o *options) func() error {
 	flags.StringVar(&o.chart, "chart", "", "an SVG `file` in which the part nodes draws users against nodes")
 	return func() error {
 		cores := float64(runtime.NumCPU())
-		return errors.Join(checkPaths(o), checkLimit(o), checkUsers(o), inRange("rounds", o.rounds, 1, 15), inRange("duration", o.duration, time.Second, time.Minute),
+		return errors.Join(checkPaths(o), checkLimit(o), checkUsers(o), inRange("guess", o.guess, 0, maxUsers),
+			inRange("rounds", o.rounds, 1, 15), inRange("duration", o.duration, time.Second, time.Minute),
 			inRange("quota", o.quota, minQuota, cores), inRange("redis-quota", o.redisQuota, minQuota, 1),
 			inRange("crowd", o.crowdSize, minUsers, 2000), inRange("boards", o.boards, 1, 1000))
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -12,6 +13,12 @@ func (r *rig) coreSetups() (all []setup) {
 	}
 	if isChosen(r.sides, "single") {
 		all = append(all, r.withEachBuild(setup{nodes: 1, isSingle: true, hasOwnCore: true})...)
+	}
+	if slices.Contains(r.sides, "pod") {
+		all = append(all, r.withEachBuild(setup{nodes: 1, isSingle: true, hasOwnCore: true, hasTwoThreads: true})...)
+	}
+	if slices.Contains(r.sides, "postgres") {
+		all = append(all, r.withEachBuild(setup{nodes: 1, isSingle: true, hasOwnCore: true, logsInPostgres: true})...)
 	}
 	if isChosen(r.sides, "cluster") {
 		// In a large cluster, hardly any socket is at its room's owner.
@@ -36,7 +43,7 @@ func measureCore(r *rig) {
 		measureCoreAtFixedLoad(r, setups)
 		return
 	}
-	all := r.findLimits(setups, setups[0].typicalLimit(), nil)
+	all := r.findLimits(setups, cmp.Or(float64(r.guess), setups[0].typicalLimit()), nil)
 	printTable(fmt.Sprintf("The users that one core (%s) holds, %s:", cpuModel(), heldConditions), all, limit.interference,
 		columnsOf(func(l limit) step { return l.held }, coreColumns...)...)
 	if published := all[0]; published.setup.isPublished {

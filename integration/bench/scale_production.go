@@ -26,7 +26,7 @@ func (r *rig) productionArgs(t *trial, s setup) []string {
 		"--pprof", "--auth-jwt-secret", secret, "--rules", preset + classroom,
 		"--webhook-url", backend.URL, "--webhook-allow-private", "--webhook-secret", "whsec_" + base64.StdEncoding.EncodeToString([]byte(secret)),
 	}
-	if !s.isCluster() {
+	if !s.usesPostgres() {
 		return args
 	}
 	const database = "archive"

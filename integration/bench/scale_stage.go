@@ -26,6 +26,8 @@ type setup struct {
 
 	quota, redisQuota float64 // of each node and each Redis, in cores, or noQuota
 	hasOwnCore        bool    // the nodes share one core, on which nothing else runs
+	hasTwoThreads     bool    // GOMAXPROCS is 2 on that core, as under a container's quota
+	logsInPostgres    bool    // a single node has its log and its archive there
 	routing           routing
 
 	empty      bool // rooms start without a board
@@ -35,6 +37,8 @@ type setup struct {
 }
 
 func (s setup) isCluster() bool { return !s.isSingle && !s.isPublished }
+
+func (s setup) usesPostgres() bool { return s.isCluster() || s.logsInPostgres }
 
 func plural(count int, noun string) string {
 	if count == 1 {
@@ -48,6 +52,10 @@ func (s setup) name() string {
 	switch {
 	case s.isPublished:
 		return "the published server"
+	case s.hasTwoThreads:
+		return "a single node with GOMAXPROCS=2"
+	case s.logsInPostgres:
+		return "a single node with Postgres"
 	case s.isSingle:
 		return "a single node with a data folder"
 	case s.redisQuota != noQuota:
@@ -83,7 +91,7 @@ type stage struct {
 
 // onStage runs a measurement on new servers.
 func (r *rig) onStage(round int, s setup, measure func(*stage)) {
-	if s.isCluster() && r.postgres == nil {
+	if s.usesPostgres() && r.postgres == nil {
 		r.postgres = startPostgres(r.trial)
 	}
 	r.run(s.String(), func(t *trial) {
@@ -146,6 +154,9 @@ func (s *stage) confine(groups *cgroups, p *local.Program) {
 		quota = s.setup.redisQuota
 	} else if s.setup.hasOwnCore {
 		p.Launcher = s.cores.launcher()
+	}
+	if s.setup.hasTwoThreads {
+		p.Env = append(p.Env, "GOMAXPROCS=2")
 	}
 	if quota == noQuota {
 		return

@@ -3,12 +3,15 @@ package main
 import (
 	"syscall"
 	"time"
+
+	"github.com/weftsync/weft/integration/local"
 )
 
 // steady has the figures of a fixed load that a noisy machine changes little.
 type steady struct {
 	step
 	objects, bytes float64 // that the nodes allocate for a frame; 0 for the published server
+	peak           float64 // resident bytes of all nodes since their start, which may include a search
 	// These are the medians of some pauses, in ms. The servers have recovered once no edit takes longer than replay.SlowEdit.
 	longestEdit, recovery float64
 }
@@ -21,6 +24,7 @@ const (
 var steadyColumns = []column[steady]{
 	{"allocations for a frame", "%.1f", func(s steady) float64 { return s.objects }},
 	{"their bytes", "%.0f", func(s steady) float64 { return s.bytes }},
+	{"peak memory, MiB", "%.0f", func(s steady) float64 { return s.peak / (1 << 20) }},
 	{"a pause of 100 ms: longest edit, ms", "%.0f", func(s steady) float64 { return s.longestEdit }},
 	{"recovery from its end, ms", "%.0f", func(s steady) float64 { return s.recovery }},
 }
@@ -39,6 +43,7 @@ func (s *stage) measureSteady(name string, d time.Duration) (result steady) {
 		}
 		result.objects, result.bytes = perFrame("go_memstats_mallocs_total"), perFrame("go_memstats_alloc_bytes_total")
 	})
+	result.peak = sum(collect(s.nodes, func(n *local.Node) float64 { return peakResidentMemory(n.PID()) }))
 	var longest, recoveries []float64
 	for range pauses {
 		r := s.crowd.Measure(func() {
