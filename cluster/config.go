@@ -174,8 +174,6 @@ type Config struct {
 	archiveLease archiver.Lease      // set once the node has attached
 	keyring      *memberlist.Keyring // built from GossipKeys; nil if the gossip is unencrypted
 	escaped      bool                // room ids with braces are escaped in keys; found out when joining
-	// rejoinInterval is how often to search for lost nodes, for tests.
-	rejoinInterval time.Duration
 	// noLinks makes nodes communicate through streams only, for tests.
 	noLinks bool
 	// onLink is called for each link used to send to another node, for tests.

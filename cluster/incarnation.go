@@ -101,7 +101,7 @@ func startIncarnation(ctx context.Context, c *Config, clients redisx.Clients, s 
 	}
 	i.gossip, err = gossip.Join(ctx, gossip.Config{
 		Name: c.NodeName, Incarnation: i.ID, Listen: c.GossipListen, Advertise: c.GossipAdvertise, Keyring: c.keyring,
-		Join: c.Join, PeerPort: i.deathWatch.Port(), PeerAdvertise: c.PeerAdvertise, Logger: i.Log, Rejoin: c.rejoinInterval,
+		Join: c.Join, PeerPort: i.deathWatch.Port(), PeerAdvertise: c.PeerAdvertise, Logger: i.Log,
 		Newest: format.Newest, Version: i.versions.written, About: i.about, DeclaredDead: i.Lease.DeclaredDead, Load: i.Load,
 	})
 	if err != nil {

@@ -8,9 +8,6 @@ import (
 	"github.com/weftsync/weft/internal/wire"
 )
 
-// Bars returns the reason why a client without a subject may not join, or nil if it may.
-func (s *State) Bars(client string, now int64) *wire.Close { return Bars(s, client, "", now) }
-
 // Bars returns why a client may not join, or nil if it may. Its subject may be empty.
 func Bars(s *State, client, subject string, now int64) *wire.Close {
 	return RecordBars(s.doc.Record(), client, subject, now)

@@ -44,8 +44,8 @@ func TestARestoredRoomIsReportedAsCreated(t *testing.T) {
 	if a := s.Apply(Event{Kind: Asked, Request: r, Now: 1000, Limits: &Limits{old: 1}})[0].Answer; !errors.Is(a.Err(), request.ErrOldEdition) {
 		t.Errorf("under the first rules: %v", a.Err())
 	}
-	if got := apply(r); len(got) != 1 || got[0].Kind != RoomCreated || s.Bars("ada", 1000) != nil {
-		t.Errorf("the notices are %+v, and joins get %v", got, s.Bars("ada", 1000))
+	if got := apply(r); len(got) != 1 || got[0].Kind != RoomCreated || Bars(s, "ada", "", 1000) != nil {
+		t.Errorf("the notices are %+v, and joins get %v", got, Bars(s, "ada", "", 1000))
 	}
 }
 

@@ -72,7 +72,6 @@ type Config struct {
 // Up to an eighth keeps what was lately read from a bucket or a database.
 type Service struct {
 	servesPages
-	config    Config
 	host      driver.Host
 	limits    filestore.Limits
 	uploads   uploadCounts
@@ -105,7 +104,7 @@ func New(c Config) (*Service, error) {
 	case c.MaxUploadsPerMinute < 0:
 		return nil, invalid("MaxUploadsPerMinute", "is negative")
 	}
-	s := &Service{config: c, host: host, copying: flow.NewSemaphore(maxCopiesPerNode), cache: cacheFor(host)}
+	s := &Service{host: host, copying: flow.NewSemaphore(maxCopiesPerNode), cache: cacheFor(host)}
 	s.servesPages = s.accessOf
 	s.limits = filestore.Limits{File: cmp.Or(c.MaxFileBytes, 64<<20), Room: cmp.Or(c.MaxRoomBytes, 2<<30)}
 	s.speed = rate.NewLimiter(rate.Limit(cmp.Or(c.UploadBytesPerSecond, 16<<20)), filestore.PieceSize)

@@ -273,7 +273,7 @@ func TestABanThatOnlyTheArchiveHasOutlastsLaterEdits(t *testing.T) {
 		r.draw("later/N")
 		r.save()
 		pass(interval)
-		if got := b.recovered.Load(); got == nil || engine.NewState(got, room.Limits{}).Bars("eve", meta.Clock(time.Now())) == nil {
+		if got := b.recovered.Load(); got == nil || engine.Bars(engine.NewState(got, room.Limits{}), "eve", "", meta.Clock(time.Now())) == nil {
 			s.Fatal("the room is not given its ban")
 		}
 	})
