@@ -30,7 +30,7 @@ func (n *Node) watchAppStorage(stats func() room.Stats) {
 	if !n.hasAppStorage() {
 		return
 	}
-	n.Health.addCheck(roomsCheck, func() []string {
+	n.Health.AddCheck(roomsCheck, func() []string {
 		now := stats()
 		lines := unsavedLines(now.Unsaved)
 		if now.LoadErr != nil {

@@ -72,8 +72,8 @@ func (n *Node) joinCluster(ctx context.Context) (_ *sharedRooms, err error) {
 		}
 		return []string{"the lease is not valid: Redis does not answer in time"}
 	})
-	n.Health.addCheck(clusterCheck, node.Troubles)
-	n.Health.addCheck(incidentsCheck, func() []string { return recentIncidents(node, config.Storage != nil) })
+	n.Health.AddCheck(clusterCheck, node.Troubles)
+	n.Health.AddCheck(incidentsCheck, func() []string { return recentIncidents(node, config.Storage != nil) })
 	n.watchAppStorage(func() room.Stats { return node.Stats().Stats })
 	if err := wsconn.RegisterRooms(n.Metrics, func() room.Stats { return node.Stats().Stats }); err != nil {
 		return nil, errors.Join(err, node.Leave(ctx, wire.CloseRestart))

@@ -26,7 +26,7 @@ func TestChecksBecomeFindings(t *testing.T) {
 		{[]string{"of a new check"}, []driver.Effect{driver.Unnoticed}, 0},
 	} {
 		var h Health
-		h.addCheck("any", func() []string { return c.lines })
+		h.AddCheck("any", func() []string { return c.lines })
 		var effects []driver.Effect
 		steps := 0
 		for _, f := range h.findings() {

@@ -65,17 +65,14 @@ func (h *Health) Wait(why error) { h.awaited.Store(new(shorttext.OneLine(why))) 
 // setReadinessCheck sets the function that lists reasons to send the process no new clients, one per line.
 func (h *Health) setReadinessCheck(readiness func() []string) { h.readiness.Store(&readiness) }
 
-// addCheck adds a function that lists problems that need attention but do not affect readiness, one per line.
-func (h *Health) addCheck(name string, notes func() []string) { h.add(check{name: name, notes: notes}) }
-
 func (h *Health) add(c check) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.checks = append(h.checks, c)
 }
 
-// AddCheck is [Health.addCheck] for a part outside this package.
-func (h *Health) AddCheck(name string, notes func() []string) { h.addCheck(name, notes) }
+// AddCheck adds a function that lists problems that need attention but do not affect readiness, one per line.
+func (h *Health) AddCheck(name string, notes func() []string) { h.add(check{name: name, notes: notes}) }
 
 // verbose lists each check.
 func (h *Health) verbose() (lines []string) {

@@ -68,7 +68,7 @@ func TestReadyzVerbose(t *testing.T) {
 	var h Health
 	var problems, notes []string
 	h.setReadinessCheck(func() []string { return problems })
-	h.addCheck("cluster", func() []string { return notes })
+	h.AddCheck("cluster", func() []string { return notes })
 	h.Set(Serving)
 	handler := Monitoring(&h, prometheus.NewRegistry())
 	check := func(path string, status int, want string) {

@@ -79,7 +79,7 @@ func (n *Node) Authorize(a authz.Authorizer) error {
 	if err != nil {
 		return err
 	}
-	n.Health.addCheck("authorizer", watch.problems)
+	n.Health.AddCheck("authorizer", watch.problems)
 	n.auth = admission{n, watch}
 	return nil
 }
@@ -165,7 +165,7 @@ func (n *Node) OpenSockets(rooms wsconn.Rooms) (_ *wsconn.Server, err error) {
 	if n.sockets, err = wsconn.NewServer(c); err != nil {
 		return nil, err
 	}
-	n.Health.addCheck("pages", n.refusalLines)
+	n.Health.AddCheck("pages", n.refusalLines)
 	return n.sockets, nil
 }
 

@@ -70,7 +70,7 @@ func (n *Node) watchWAL(stats func() room.Stats) {
 			func() float64 { return stats().WALLag.Seconds() }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "weft_wal_failures_total", Help: "Failed writes and syncs of the write-ahead log."},
 			func() float64 { return float64(stats().WALFailures) }))
-	n.Health.addCheck("wal", func() []string {
+	n.Health.AddCheck("wal", func() []string {
 		switch now := stats(); {
 		case now.WALErr != nil:
 			return []string{"wal: failing: " + shorttext.OneLine(now.WALErr)}

@@ -40,7 +40,7 @@ func (q *File) Advance(_ context.Context, endpoint string, upto Cursor) error {
 
 // Park implements [Queue].
 func (q *File) Park(_ context.Context, endpoint string, p Parked) error {
-	return q.ledger.park(endpoint, p)
+	return q.ledger.note(entry{Endpoint: endpoint, Parked: &p})
 }
 
 // Parked implements [Queue].

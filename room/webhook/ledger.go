@@ -155,10 +155,6 @@ func (l *ledger) advance(endpoint string, done int64) error {
 	return l.note(entry{Endpoint: endpoint, Done: done})
 }
 
-func (l *ledger) park(endpoint string, p Parked) error {
-	return l.note(entry{Endpoint: endpoint, Parked: &p})
-}
-
 // serve keeps only the accounts of the named endpoints, creating any that are new, and returns
 // their positions.
 func (l *ledger) serve(names []string) (map[string]int64, error) {

@@ -23,7 +23,7 @@ func LiveByEntity(s *Snapshot) func(from string) iter.Seq[*Component] {
 		first, _ := slices.BinarySearchFunc(sorted, from, func(at uint32, id string) int { return strings.Compare(s.entityAt(at), id) })
 		return func(yield func(*Component) bool) {
 			for _, at := range sorted[first:] {
-				if c := s.at(at); c.kind == live && !yield(c) {
+				if c := s.slabs.at(at); c.kind == live && !yield(c) {
 					return
 				}
 			}
@@ -31,10 +31,8 @@ func LiveByEntity(s *Snapshot) func(from string) iter.Seq[*Component] {
 	}
 }
 
-func (s *Snapshot) at(i uint32) *Component { return s.slabs[i/slabLen].components[i%slabLen] }
-
 func (s *Snapshot) entityAt(i uint32) string {
-	key := s.at(i).Key
+	key := s.slabs.at(i).Key
 	id, _, _ := strings.Cut(key[1:len(key)-1], "/")
 	return id
 }

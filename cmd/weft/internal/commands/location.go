@@ -284,12 +284,10 @@ func withInUseAdvice(err error) error {
 }
 
 // readOnly is a storage that rejects saves.
-type readOnly struct {
-	load func(ctx context.Context, id string) (*room.Snapshot, error)
-}
+type readOnly func(ctx context.Context, id string) (*room.Snapshot, error)
 
-func (r readOnly) Load(ctx context.Context, id string) (*room.Snapshot, error) {
-	return r.load(ctx, id)
+func (load readOnly) Load(ctx context.Context, id string) (*room.Snapshot, error) {
+	return load(ctx, id)
 }
 
 func (readOnly) Save(context.Context, string, *room.Snapshot) error {
@@ -305,7 +303,7 @@ func inspectFolder(dir string, ruleSet *room.Rules) (to transfer.Destination, cl
 		if err != nil {
 			return to, nil, withInUseAdvice(err)
 		}
-		config.Storage, closeFolder = readOnly{folder.LoadStored}, folder.Close
+		config.Storage, closeFolder = readOnly(folder.LoadStored), folder.Close
 		to.Revocations = transfer.FromFolder(folder).Revocations
 	}
 	rooms := room.NewManager(withoutMemoryLimit(config))
@@ -364,7 +362,7 @@ func (p *place) withArchive(ctx context.Context, dryRun bool, stderr io.Writer) 
 		p.cluster.Storage = a
 		to, closeRooms, err = p.joinAlone(ctx, stderr)
 	case dryRun:
-		rooms := room.NewManager(withoutMemoryLimit(room.Config{Storage: readOnly{loadFrom(transfer.FromArchive(a))}, IdleTimeout: evictAfter, Limits: unlimited(), Rules: p.rules}))
+		rooms := room.NewManager(withoutMemoryLimit(room.Config{Storage: loadFrom(transfer.FromArchive(a)), IdleTimeout: evictAfter, Limits: unlimited(), Rules: p.rules}))
 		to = transfer.Destination{Rooms: rooms, Revocations: transfer.FromArchive(a).Revocations}
 		closeRooms = func() error { return rooms.CloseAll(context.Background(), protocol.CloseNormal) }
 	default:

@@ -44,7 +44,7 @@ func openManager(ctx context.Context, s exclusiveStorage, closeStorage func(cont
 }
 
 // loadFrom adapts a source to the Load method of a [room.Storage].
-func loadFrom(from transfer.Source) func(context.Context, string) (*room.Snapshot, error) {
+func loadFrom(from transfer.Source) readOnly {
 	return func(ctx context.Context, id string) (*room.Snapshot, error) {
 		s, err := from.Export(ctx, id)
 		if errors.Is(err, room.ErrNoRoom) {

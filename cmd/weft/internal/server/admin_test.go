@@ -53,7 +53,7 @@ func TestAdminAnswersKnownHostsOnly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := hostsOf("weft.lan:9090", []string{"weft1.example.com", "weft-admin"}).only(ok)
+	h := onlyKnown(assembly.HostsOf("weft.lan:9090", []string{"weft1.example.com", "weft-admin"}), ok)
 	for host, status := range map[string]int{
 		"127.0.0.1:9090": 200, "localhost:9090": 200, "LOCALHOST": 200, "[::1]:9090": 200, "[fe80::1%25eth0]:9090": 200, "10.0.0.7": 200,
 		machine: 200, "weft.lan": 200, "weft-admin:9090": 200, "weft1.example.com:9090": 200, "Weft1.Example.com.": 200, "a.localhost:9090": 200,
@@ -78,7 +78,7 @@ func TestAdminAnswersKnownHostsOnly(t *testing.T) {
 }
 
 func TestUnknownHostsGetNoHealthDetails(t *testing.T) {
-	h := hostsOf("", nil).only(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	h := onlyKnown(assembly.HostsOf("", nil), http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		assembly.Plain(w, http.StatusServiceUnavailable, "room merger-plans cannot be saved")
 	}))
 	for path, status := range map[string]int{"/readyz": 503, "/readyz?verbose": 421} {

@@ -37,7 +37,7 @@ func (k *keys) Authenticate(r *http.Request) (roomhttp.Caller, error) {
 // newAPI returns an API that can authenticate callers, but has no rooms yet.
 func (s *server) newAPI() (*api, error) {
 	o := s.settings
-	a := &api{access: onThisMachine(hostsOf(cmp.Or(o.APIListen, o.AdminListen), o.AdminHosts)), standby: s.standby}
+	a := &api{access: onThisMachine(assembly.HostsOf(cmp.Or(o.APIListen, o.AdminListen), o.AdminHosts)), standby: s.standby}
 	if o.APIKeys != nil {
 		if err := a.keys.Set(o.APIKeys.Content); err != nil {
 			return nil, o.APIKeys.Refuse(err)
@@ -96,6 +96,6 @@ func (a *api) start(s *server, c roomhttp.Config) error {
 }
 
 // onThisMachine is the access to an API without keys.
-func onThisMachine(known knownHosts) assembly.OnThisMachine {
-	return assembly.OnThisMachine{Known: assembly.KnownHosts(known), UseKeys: "set --api-keys-file", UnknownHost: unknownHost}
+func onThisMachine(known assembly.KnownHosts) assembly.OnThisMachine {
+	return assembly.OnThisMachine{Known: known, UseKeys: "set --api-keys-file", UnknownHost: unknownHost}
 }

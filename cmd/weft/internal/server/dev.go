@@ -11,6 +11,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/assembly"
 	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/internal/transport/web"
 	"github.com/weftsync/weft/room"
@@ -52,7 +53,7 @@ func (s *server) isDevOrigin(r *http.Request) bool {
 	}
 	// A site can point its own name at loopback (DNS rebinding), but only for plain HTTP. A tunnel's name has HTTPS.
 	o := s.settings
-	return !isLoopback(o.Listen) || origin.Scheme == "https" || hostsOf(o.Listen, o.AdminHosts).has(origin.Host)
+	return !isLoopback(o.Listen) || origin.Scheme == "https" || assembly.HostsOf(o.Listen, o.AdminHosts).Has(origin.Host)
 }
 
 func isLocalHost(host string) bool {

@@ -7,21 +7,12 @@ import (
 	"github.com/weftsync/weft/internal/assembly"
 )
 
-// knownHosts are the host names accepted by the admin address.
-type knownHosts assembly.KnownHosts
-
-func hostsOf(listen string, also []string) knownHosts {
-	return knownHosts(assembly.HostsOf(listen, also))
-}
-
-func (k knownHosts) has(host string) bool { return assembly.KnownHosts(k).Has(host) }
-
-// only rejects requests for unknown host names. An empty Host is allowed, since browsers never send
+// onlyKnown rejects requests for unknown host names. An empty Host is allowed, since browsers never send
 // one. Load balancers may use any name for health checks, but get only the status.
-func (k knownHosts) only(next http.Handler) http.Handler {
+func onlyKnown(k assembly.KnownHosts, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case r.Host == "" || k.has(r.Host):
+		case r.Host == "" || k.Has(r.Host):
 			next.ServeHTTP(w, r)
 		case (r.URL.Path == "/livez" || r.URL.Path == "/readyz") && !r.URL.Query().Has("verbose"):
 			next.ServeHTTP(statusOnly{w, "the reason is not shown to an " + unknownHost(r.Host)}, r)

@@ -5,11 +5,13 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/weftsync/weft/internal/assembly"
 )
 
 // Every refusal of a host name gives the setting that allows it, and repeats only a plain name.
 func TestUnknownHostErrorNamesTheSetting(t *testing.T) {
-	known := hostsOf("", nil)
+	known := assembly.HostsOf("", nil)
 	for host, name := range map[string]string{
 		"weft-7:9090": "weft-7", "my_weft.example.": "my_weft.example",
 		"a;b": "NAME", "$(a)": "NAME", "<b>": "NAME", "-a": "NAME", strings.Repeat("a", 300): "NAME",
@@ -19,7 +21,7 @@ func TestUnknownHostErrorNamesTheSetting(t *testing.T) {
 		r.Host, r.RemoteAddr = host, "127.0.0.1:1"
 		for _, r.URL.Path = range []string{"/metrics", "/readyz"} {
 			answer := httptest.NewRecorder()
-			known.only(http.NotFoundHandler()).ServeHTTP(answer, r)
+			onlyKnown(known, http.NotFoundHandler()).ServeHTTP(answer, r)
 			said = append(said, answer.Body.String())
 		}
 		_, api := onThisMachine(known).Authenticate(r)
@@ -29,7 +31,7 @@ func TestUnknownHostErrorNamesTheSetting(t *testing.T) {
 				t.Errorf("%s is told: %s", host, text)
 			}
 		}
-		if name != "NAME" && !hostsOf("", []string{name}).has(host) {
+		if name != "NAME" && !assembly.HostsOf("", []string{name}).Has(host) {
 			t.Errorf("%s does not allow %s", name, host)
 		}
 	}

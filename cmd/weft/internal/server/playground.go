@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/weftsync/weft/cmd/weft/playground"
+	"github.com/weftsync/weft/internal/assembly"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/roomhttp"
 )
@@ -13,7 +14,7 @@ import (
 func (s *server) playground(host room.Host) (http.Handler, error) {
 	o := s.settings
 	reads, err := roomhttp.New(roomhttp.Config{
-		Host: host, Access: replayer{hostsOf(o.Listen, o.AdminHosts)}, Limits: o.Rooms.Limits, Logger: s.log,
+		Host: host, Access: replayer{assembly.HostsOf(o.Listen, o.AdminHosts)}, Limits: o.Rooms.Limits, Logger: s.log,
 	})
 	if err != nil {
 		return nil, err
@@ -27,7 +28,7 @@ func (s *server) playground(host room.Host) (http.Handler, error) {
 
 // replayer lets the playground read rooms. It may be on another machine or behind a load balancer,
 // since --dev lets whoever reaches the port read every room. Pages of other sites are rejected.
-type replayer struct{ known knownHosts }
+type replayer struct{ known assembly.KnownHosts }
 
 func (p replayer) Authenticate(r *http.Request) (roomhttp.Caller, error) {
 	if err := onThisMachine(p.known).CheckSite(r); err != nil {

@@ -115,7 +115,7 @@ func (s *server) serve(ctx context.Context, dropped func() int64) error {
 		return err
 	}
 	monitoring := adminHandler(&node.Health, metrics, o.Pprof)
-	admin, err := adminGate().withMetrics("admin", metrics).listen(o.AdminListen, backend.withAdmin(hostsOf(o.AdminListen, o.AdminHosts).only(monitoring), o.APIListen), o.Sockets.HandshakeTimeout, log)
+	admin, err := adminGate().withMetrics("admin", metrics).listen(o.AdminListen, backend.withAdmin(onlyKnown(assembly.HostsOf(o.AdminListen, o.AdminHosts), monitoring), o.APIListen), o.Sockets.HandshakeTimeout, log)
 	if err != nil {
 		return fmt.Errorf("admin-listen: %w", err)
 	}
