@@ -69,9 +69,7 @@ type asking struct {
 func keyOf(inner Authorizer, info Info) cacheKey {
 	h := sha256.New()
 	part := func(s string) {
-		var length [8]byte
-		binary.BigEndian.PutUint64(length[:], uint64(len(s)))
-		h.Write(length[:])
+		h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(s))))
 		_, _ = io.WriteString(h, s)
 	}
 	part(info.RoomID)
@@ -139,7 +137,7 @@ func (m *refusalCache) callInner(ctx context.Context, key cacheKey, info Info) (
 		}
 	}()
 	grant, err = m.inner.Authorize(ctx, info)
-	if d := (*Denied)(nil); errors.As(err, &d) && d.Kind != Limited {
+	if d, ok := errors.AsType[*Denied](err); ok && d.Kind != Limited {
 		denied = &Denied{Kind: d.Kind, Reason: d.Reason} // drop any wrapping errors
 	}
 	return grant, err

@@ -223,9 +223,7 @@ func (c Config) withDefaults() (Config, error) {
 	c.MaxLogBytes = cmp.Or(c.MaxLogBytes, 32<<20)
 	c.MaxOutBytes = cmp.Or(c.MaxOutBytes, 64<<20)
 	c.Limits = c.Limits.WithDefaults()
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	c.env, c.storage = driver.EnvOf(c.given, c.NodeName), storage.Describe(c.Storage)
 	if c.archive = archiver.StoreOf(c.storage, c.Logger); c.archive != nil {
 		c.RoomIdleTimeout = min(c.RoomIdleTimeout, c.ColdAfter)

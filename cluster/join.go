@@ -190,9 +190,7 @@ func (w *joinRetrier) until(ctx context.Context, attempt func() error) error {
 		if err == nil || errors.Is(err, ErrUnfit) || errors.As(err, new(*localError)) {
 			return err
 		}
-		if w.last == nil {
-			w.last = err
-		}
+		w.last = cmp.Or(w.last, err)
 		if ctx.Err() == nil { // otherwise err may just be the context's error
 			w.report(err)
 			wait.Wait(ctx)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"time"
@@ -23,9 +24,7 @@ func (n *Node) Memos(ctx context.Context, known string) (memos map[string]string
 	if err != nil && err != redis.Nil { //nolint:errorlint // it is never wrapped
 		return nil, "", err
 	}
-	if version == "" {
-		version = noMemos
-	}
+	version = cmp.Or(version, noMemos)
 	if version == known && (version != noMemos || i.archiver == nil) {
 		return nil, version, nil
 	}
@@ -39,9 +38,7 @@ func (n *Node) Memos(ctx context.Context, known string) (memos map[string]string
 		return n.Memos(ctx, known)
 	}
 	delete(memos, schema.MemosMerged)
-	if version = memos[schema.MemosVersion]; version == "" {
-		version = noMemos
-	}
+	version = cmp.Or(memos[schema.MemosVersion], noMemos)
 	delete(memos, schema.MemosVersion)
 	return memos, version, nil
 }

@@ -127,9 +127,7 @@ func (c Config) withDefaults() Config {
 	c.NoticeInterval = cmp.Or(c.NoticeInterval, 5*time.Second)
 	c.Limits = c.Limits.WithDefaults()
 	c.storage = storage.Describe(c.Storage)
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	return c
 }
 

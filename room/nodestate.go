@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -28,10 +29,7 @@ type requestedState struct {
 func (m *Manager) State() driver.NodeState {
 	m.nodeState.mu.Lock()
 	defer m.nodeState.mu.Unlock()
-	if m.nodeState.state == "" {
-		return driver.NodeActive
-	}
-	return m.nodeState.state
+	return cmp.Or(m.nodeState.state, driver.NodeActive)
 }
 
 // SetState cordons, drains or reactivates the node. Draining closes its sockets at Config.DrainRate

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -86,10 +87,7 @@ func write(ctx context.Context, file tempFile, w io.WriterTo) error {
 			err = nil // already reported by File.Notes
 		}
 	}
-	if closeErr := file.Close(); err == nil {
-		err = closeErr
-	}
-	return err
+	return cmp.Or(err, file.Close())
 }
 
 // contextWriter fails once its context is done, and treats short writes as errors.

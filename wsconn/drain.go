@@ -2,7 +2,9 @@ package wsconn
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/weftsync/weft/internal/driver"
@@ -38,11 +40,7 @@ func (s *Server) Drain(ctx context.Context, rate int, why protocol.Close) error 
 func (s *Server) open() []*conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	open := make([]*conn, 0, len(s.conns))
-	for c := range s.conns {
-		open = append(open, c)
-	}
-	return open
+	return slices.AppendSeq(make([]*conn, 0, len(s.conns)), maps.Keys(s.conns))
 }
 
 // remaining returns how many sockets the drain still has to close, or 0 if not draining.

@@ -1,6 +1,8 @@
 package wsconn
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/weftsync/weft/internal/wire"
@@ -24,11 +26,8 @@ func (s *Server) keepUp() {
 		}
 		s.admitter.refusals.flush(false)
 		s.evictIdleAccounts()
-		open = open[:0]
 		s.mu.Lock()
-		for c := range s.conns {
-			open = append(open, c)
-		}
+		open = slices.AppendSeq(open[:0], maps.Keys(s.conns))
 		s.mu.Unlock()
 		for _, c := range open {
 			s.check(c)

@@ -2,6 +2,7 @@ package jwtauth
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -66,18 +67,12 @@ func startKeySet(ctx context.Context, from call.Endpoint, cfg Config, log *slog.
 	s := &keySet{
 		from:     from,
 		client:   call.NewClient(cfg.Transport, 1),
-		interval: cfg.JWKSInterval,
-		timeout:  cfg.JWKSTimeout,
+		interval: cmp.Or(max(0, cfg.JWKSInterval), defaultJWKSInterval),
+		timeout:  cmp.Or(max(0, cfg.JWKSTimeout), defaultJWKSTimeout),
 		log:      log,
 		done:     make(chan struct{}),
 		fetchNow: make(chan struct{}, 1),
 		pending:  first,
-	}
-	if s.interval <= 0 {
-		s.interval = defaultJWKSInterval
-	}
-	if s.timeout <= 0 {
-		s.timeout = defaultJWKSTimeout
 	}
 	// ctx covers only startup, and the set outlives it.
 	own, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -252,7 +247,7 @@ func (s *keySet) fetch(ctx context.Context) (*keyRing, error) {
 	s.mu.Unlock()
 	ring, log := &keyRing{text: body}, s.log
 	if known != nil && bytes.Equal(known.text, body) {
-		log = orDiscard(nil) // this set's problems have already been logged
+		log = slog.New(slog.DiscardHandler) // this set's problems have already been logged
 	}
 	for _, raw := range set.Keys {
 		key, err := parseSetKey(raw)

@@ -3,6 +3,7 @@ package jwtauth
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -170,7 +171,7 @@ func New(ctx context.Context, cfg Config) (*Authorizer, error) {
 	if err != nil {
 		return nil, err
 	}
-	log := orDiscard(cfg.Logger)
+	log := cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	j := &Authorizer{log: log, allowNoExpiry: cfg.AllowNoExpiry, allowLineEnding: cfg.AllowLineEnding}
 	j.names, _ = cfg.Claims.withDefaults() // checked
 	if from, ok := key.(call.Endpoint); ok {
@@ -183,7 +184,7 @@ func New(ctx context.Context, cfg Config) (*Authorizer, error) {
 	opts := []jwt.ParserOption{
 		jwt.WithValidMethods(algs),
 		jwt.WithStrictDecoding(),
-		jwt.WithLeeway(leeway(cfg.Leeway)),
+		jwt.WithLeeway(max(0, cmp.Or(cfg.Leeway, defaultLeeway))),
 	}
 	if cfg.Now != nil {
 		opts = append(opts, jwt.WithTimeFunc(cfg.Now))
@@ -255,13 +256,6 @@ func (j *Authorizer) DecidedBy(info authz.Info) []string {
 		by = append(by, info.ClientID)
 	}
 	return by
-}
-
-func leeway(d time.Duration) time.Duration {
-	if d == 0 {
-		return defaultLeeway
-	}
-	return max(d, 0)
 }
 
 // Close stops fetching the key set and waits until fetching has stopped. Authorize calls that are
@@ -404,11 +398,10 @@ func (j *Authorizer) parse(token string, keys jwt.Keyfunc) (c claims, noKey bool
 		tried = true
 		return keys(t)
 	})
-	var denied *authz.Denied
 	switch {
 	case err == nil:
 		return c, false, nil
-	case errors.As(err, &denied):
+	case errors.As(err, new(*authz.Denied)):
 		// Raised by the claims' own methods.
 	case errors.Is(err, jwt.ErrTokenMalformed):
 		err = badToken("token is malformed; it must be a signed JWT")
@@ -432,13 +425,6 @@ func (j *Authorizer) parse(token string, keys jwt.Keyfunc) (c claims, noKey bool
 		err = badToken("token claims are not valid")
 	}
 	return nil, false, err
-}
-
-func orDiscard(log *slog.Logger) *slog.Logger {
-	if log == nil {
-		return slog.New(slog.DiscardHandler)
-	}
-	return log
 }
 
 func badToken(reason string) error { return authz.DenyAs(authz.BadToken, reason) }

@@ -3,6 +3,7 @@ package webhook
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -104,14 +105,8 @@ func New(cfg Config) (*Authorizer, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Authorizer{url: url, timeout: cfg.Timeout}
-	if w.timeout <= 0 {
-		w.timeout = defaultWebhookTimeout
-	}
-	slots := cfg.MaxInFlight
-	if slots <= 0 {
-		slots = defaultWebhookInFlight
-	}
+	w := &Authorizer{url: url, timeout: cmp.Or(max(0, cfg.Timeout), defaultWebhookTimeout)}
+	slots := cmp.Or(max(0, cfg.MaxInFlight), defaultWebhookInFlight)
 	w.limit = newLimit(slots)
 	w.client = call.NewClient(cfg.Transport, slots)
 	for _, name := range cfg.ForwardHeaders {

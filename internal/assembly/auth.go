@@ -48,11 +48,10 @@ func (w *authWatch) Authorize(ctx context.Context, info authz.Info) (_ room.Gran
 var errPanicked = errors.New("it panicked")
 
 func (w *authWatch) record(err error) {
-	var denied *authz.Denied
 	switch {
 	case err == nil:
 		w.results.WithLabelValues("granted").Inc()
-	case errors.As(err, &denied):
+	case errors.As(err, new(*authz.Denied)):
 		w.results.WithLabelValues("refused").Inc()
 	case errors.Is(err, context.Canceled): // the client disconnected
 		return

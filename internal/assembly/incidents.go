@@ -85,8 +85,6 @@ func incidentLines(events []journal.Entry, since time.Time) (lines []string) {
 
 // nodeName returns the name in a node's id, which ends with a dot and a suffix for each run.
 func nodeName(id string) string {
-	if dot := strings.LastIndexByte(id, '.'); dot >= 0 {
-		return id[:dot]
-	}
-	return id
+	name, _, _ := strings.CutLast(id, ".")
+	return name
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/meta"
@@ -38,10 +39,7 @@ func isClient(banned, client, subject string) bool {
 }
 
 func banClose(reason string) wire.Close {
-	if reason == "" {
-		reason = "banned from the room"
-	}
-	return wire.PolicyViolation(reason)
+	return wire.PolicyViolation(cmp.Or(reason, "banned from the room"))
 }
 
 // Barred returns the error for a client that may not join a room: [request.ErrDeleted] or [request.ErrBanned],

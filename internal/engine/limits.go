@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -33,18 +34,10 @@ type Limits struct {
 // WithDefaults returns l with its zero fields replaced.
 func (l Limits) WithDefaults() Limits {
 	l.Limits = l.Limits.WithDefaults()
-	if l.MaxDocumentBytes <= 0 {
-		l.MaxDocumentBytes = 256 << 20
-	}
-	if l.MaxPresenceBytes <= 0 {
-		l.MaxPresenceBytes = 4 << 20
-	}
-	if l.MaxSessions <= 0 {
-		l.MaxSessions = 10_000
-	}
-	if l.TombstoneTTL <= 0 {
-		l.TombstoneTTL = document.Forever
-	}
+	l.MaxDocumentBytes = cmp.Or(max(0, l.MaxDocumentBytes), 256<<20)
+	l.MaxPresenceBytes = cmp.Or(max(0, l.MaxPresenceBytes), 4<<20)
+	l.MaxSessions = cmp.Or(max(0, l.MaxSessions), 10_000)
+	l.TombstoneTTL = cmp.Or(max(0, l.TombstoneTTL), document.Forever)
 	return l
 }
 

@@ -133,9 +133,7 @@ func New(c Config) (http.Handler, error) {
 	}
 	c.DeletedRoomTTL = cmp.Or(c.DeletedRoomTTL, 24*time.Hour)
 	c.Limits = c.Limits.WithDefaults()
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	a := &api{config: c, mux: http.NewServeMux(), spec: newSpec(), began: time.Now().UTC()}
 	a.driven = c.Host.Driver()
 	a.env, a.bodies = a.driven.Env, newBodies(c.Limits, a.driven.Env.Memory)

@@ -163,8 +163,7 @@ func (c *conditions) holdsFrom(timestamp int64) bool {
 // asOf returns what is known of a room at the moment of s, which was read after info.
 func asOf(info room.Info, s *room.Snapshot) room.Info {
 	if s.Timestamp() != info.Timestamp {
-		now := time.Now()
-		info.Timestamp, info.LastChange = s.Timestamp(), &now
+		info.Timestamp, info.LastChange = s.Timestamp(), new(time.Now())
 	}
 	return info
 }
@@ -172,8 +171,7 @@ func asOf(info room.Info, s *room.Snapshot) room.Info {
 // impossibleTimestamp returns a timestamp that no document has. A room looks up a key before it checks a condition,
 // so a request with this one changes nothing, and succeeds only if it is a repeat.
 func impossibleTimestamp() *int64 {
-	none := int64(-1)
-	return &none
+	return new(int64(-1))
 }
 
 // conditionally makes a change if the request's conditions hold. They are evaluated here, and change is

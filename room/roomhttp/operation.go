@@ -305,16 +305,12 @@ type statusWriter struct {
 }
 
 func (n *statusWriter) WriteHeader(status int) {
-	if n.status == 0 {
-		n.status = status
-	}
+	n.status = cmp.Or(n.status, status)
 	n.ResponseWriter.WriteHeader(status)
 }
 
 func (n *statusWriter) Write(b []byte) (written int, err error) {
-	if n.status == 0 {
-		n.status = http.StatusOK
-	}
+	n.status = cmp.Or(n.status, http.StatusOK)
 	if n.beforeBody != nil {
 		n.beforeBody()
 	}

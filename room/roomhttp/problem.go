@@ -66,8 +66,7 @@ func (g *gone) Answer(w http.ResponseWriter) { g.answerWith(w, g) }
 type refusal interface{ Answer(http.ResponseWriter) }
 
 func unauthorized(err error) error {
-	var p *Problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*Problem](err); ok {
 		return p
 	}
 	return problem(http.StatusUnauthorized, "%s", err.Error())
@@ -133,8 +132,7 @@ func (a *api) problemOf(err error) (p *Problem) {
 	if p = a.memoryProblem(err); p != nil {
 		return p
 	}
-	var long *http.MaxBytesError
-	if errors.As(err, &long) {
+	if long, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return problem(http.StatusRequestEntityTooLarge, "the body is limited to %d bytes; send it in parts", long.Limit)
 	}
 	if errors.Is(err, room.ErrBadPatch) {

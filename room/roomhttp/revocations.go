@@ -87,9 +87,8 @@ func revocationName(w apiv1.Whose) (string, error) {
 func revocation(name string, until time.Time) apiv1.Revocation {
 	r := apiv1.Revocation{ID: name, Until: until.UTC()}
 	for i, who := range []*string{&r.JTI, &r.Subject, &r.ClientID} {
-		*who, _ = strings.CutPrefix(name, revocationKinds[i])
-		if *who == name {
-			*who = ""
+		if rest, ok := strings.CutPrefix(name, revocationKinds[i]); ok {
+			*who = rest
 		}
 	}
 	return r

@@ -76,8 +76,7 @@ func (a *api) roomOperations() []operation {
 // pageLimit is a parameter of every list.
 var pageLimit = func() *huma.Param {
 	p := query("limit", "integer", "The maximum number of results.")
-	lower, upper := 1.0, float64(maxLimit)
-	p.Schema.Minimum, p.Schema.Maximum, p.Schema.Default = &lower, &upper, defaultLimit
+	p.Schema.Minimum, p.Schema.Maximum, p.Schema.Default = new(1.0), new(float64(maxLimit)), defaultLimit
 	return p
 }()
 
@@ -211,10 +210,8 @@ func (a *api) copyRoom(x *exchange) error {
 	if err := checkID("to", c.To); err != nil {
 		return err
 	}
-	for _, allowed := range []error{x.may(RoomsRead, x.room), x.may(RoomsWrite, c.To)} {
-		if allowed != nil {
-			return allowed
-		}
+	if err := cmp.Or(x.may(RoomsRead, x.room), x.may(RoomsWrite, c.To)); err != nil {
+		return err
 	}
 	at, err := atOrVersion(c.At, c.Version)
 	if err != nil {

@@ -92,8 +92,7 @@ func sendPage[T any](x *exchange, list []T, id func(T) string) error {
 	list = slices.DeleteFunc(list, func(item T) bool { return after != "" && id(item) <= after })
 	page := apiv1.List[T]{Items: list[:min(limit, len(list))]}
 	if len(list) > limit {
-		last := id(list[limit-1])
-		page.Next = &last
+		page.Next = new(id(list[limit-1]))
 	}
 	if page.Items == nil {
 		page.Items = []T{}

@@ -1,6 +1,7 @@
 package roomhttp
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -32,9 +33,7 @@ func (a *api) traceRoom(x *exchange) error {
 		frames, next, err := a.driven.Node.Trace(ctx, x.room, after)
 		after = next
 		for _, f := range frames {
-			if f.Node == "" {
-				f.Node = a.config.Node
-			}
+			f.Node = cmp.Or(f.Node, a.config.Node)
 			text, err := json.Marshal(f)
 			if err != nil {
 				return false, err

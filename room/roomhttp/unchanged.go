@@ -4,7 +4,9 @@ import (
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"errors"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/weftsync/weft/room"
@@ -31,9 +33,7 @@ func (x *exchange) writeIfUnchanged(w *room.Write, write func() (int64, error)) 
 		return 0, problem(http.StatusBadRequest, "documentPatches must be a list of objects that map keys to fields")
 	}
 	for _, entries := range patches {
-		for key := range entries {
-			w.Keys = append(w.Keys, key)
-		}
+		w.Keys = slices.AppendSeq(w.Keys, maps.Keys(entries))
 	}
 	if w.Keys != nil {
 		w.If = &since

@@ -128,8 +128,7 @@ func (a *api) testWebhook(x *exchange) error {
 	if err == nil {
 		err = desk.Test(x.r.Context(), which.Endpoint)
 	}
-	var no *webhook.NotTaken
-	if errors.As(err, &no) {
+	if no, ok := errors.AsType[*webhook.NotTaken](err); ok {
 		return problem(http.StatusBadGateway, "%s; check the endpoint's log", no.Error())
 	}
 	if err == nil {

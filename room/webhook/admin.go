@@ -50,7 +50,7 @@ func (d *Desk) List(ctx context.Context) ([]Status, error) {
 	targets, _ := d.Sender.currentTargets()
 	list := []Status{}
 	for _, t := range targets {
-		s := Status{ID: t.name, Events: t.Events, Rooms: t.Rooms, Off: t.isGone()}
+		s := Status{ID: t.name, Events: t.Events, Rooms: t.Rooms, Off: t.gone.Load()}
 		for _, q := range d.Queues() {
 			off, err := q.Off(ctx) // another node may have received the 410
 			if err != nil {

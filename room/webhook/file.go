@@ -106,9 +106,7 @@ func OpenFile(dir string, log *slog.Logger, dropped func(events int64)) (*File, 
 	if dropped == nil {
 		dropped = func(int64) {}
 	}
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
-	}
+	log = cmp.Or(log, slog.New(slog.DiscardHandler))
 	q := &File{dir: dir, log: log, drop: dropped, rooms: map[string]*roomRecord{}, positions: map[int64]position{}, next: 1, woken: make(chan struct{}, 1), stop: make(chan struct{}),
 		writes: make(chan chan struct{}), failed: rate.Sometimes{Interval: failureLogInterval}, lost: rate.Sometimes{Interval: failureLogInterval}}
 	if err := osfile.MkdirAll(osfile.Host, dir, 0o700); err != nil {

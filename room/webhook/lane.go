@@ -179,8 +179,7 @@ func (l *lane) start(ctx context.Context, f *delivery) {
 		if err != nil && !errors.Is(err, errGone) {
 			f.park = &Parked{Event: f.Event, Tries: tries, Error: err.Error()}
 			f.park.scheduleRetry(l.sender.config.schedule)
-			var response statusError
-			f.noResponse = !errors.As(err, &response)
+			f.noResponse = !errors.As(err, new(statusError))
 		}
 		l.sendResult(ctx, f)
 	})

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -68,8 +69,9 @@ type target struct {
 	reconfigured bool            // the settings changed while this process was running
 	slots        *flow.Semaphore // for concurrent requests
 
+	gone atomic.Bool // it responded with 410
+
 	mu           sync.Mutex
-	gone         bool      // it responded with 410
 	backoffUntil time.Time // from Retry-After
 
 	failureLog rate.Sometimes // rate limit for logging delivery failures
@@ -78,9 +80,7 @@ type target struct {
 // NewSender returns a sender without endpoints. It fails only if the metrics cannot be registered.
 func NewSender(c Config) (*Sender, error) {
 	c.Timeout = cmp.Or(c.Timeout, 15*time.Second)
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.schedule == nil {
 		c.schedule = schedule
 	}
@@ -175,7 +175,7 @@ func restoreDisabled(ctx context.Context, q Queue, targets []*target) error {
 	off, err := q.Off(ctx)
 	for _, t := range targets {
 		switch {
-		case err != nil || off[t.name] == "" || t.isGone():
+		case err != nil || off[t.name] == "" || t.gone.Load():
 		case off[t.name] == t.settings && !t.reconfigured:
 			t.disable()
 		default:
@@ -202,7 +202,7 @@ func (s *Sender) send(ctx context.Context, q Queue, t *target, event *Event) err
 	if !t.awaitBackoff(ctx) {
 		return ctx.Err()
 	}
-	if t.isGone() {
+	if t.gone.Load() {
 		return errGone
 	}
 	err := post(ctx, s.client, &t.Endpoint, event)
@@ -228,16 +228,4 @@ func (s *Sender) send(ctx context.Context, q Queue, t *target, event *Event) err
 }
 
 // disable disables the endpoint and reports whether it was enabled before.
-func (t *target) disable() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	was := t.gone
-	t.gone = true
-	return !was
-}
-
-func (t *target) isGone() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.gone
-}
+func (t *target) disable() bool { return !t.gone.Swap(true) }

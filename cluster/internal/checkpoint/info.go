@@ -37,8 +37,7 @@ func decodeInfo(text string) (info room.Info, ok bool) {
 		return info, false
 	}
 	if changed > 0 {
-		at := meta.FromClock(changed)
-		info.LastChange = &at
+		info.LastChange = new(meta.FromClock(changed))
 	}
 	return info, true
 }

@@ -57,8 +57,8 @@ func (r *Store) Save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 		if err == nil {
 			return next, nil
 		}
-		var other conflictError
-		if !errors.As(err, &other) {
+		other, isConflict := errors.AsType[conflictError](err)
+		if !isConflict {
 			break
 		}
 		last = &Stored{id: other.id}
@@ -111,7 +111,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 		next.slabs = append(next.slabs, storedSlab{next.id, parts})
 		next.fields += parts
 	}
-	for i, slabs := range directories(next.slabs) {
+	for i, slabs := range slices.Collect(slices.Chunk(next.slabs, directoryLen)) {
 		from := min(i*directoryLen, len(last.slabs))
 		had := last.slabs[from:min(from+directoryLen, len(last.slabs))]
 		if !slices.Equal(slabs, had) {
@@ -371,19 +371,6 @@ func partFields(slab int, p storedSlab) iter.Seq[string] {
 			if !yield(partField(slab, p.version, part)) {
 				return
 			}
-		}
-	}
-}
-
-// directories yields the slabs in groups, one for each directory field.
-func directories(slabs []storedSlab) iter.Seq2[int, []storedSlab] {
-	return func(yield func(int, []storedSlab) bool) {
-		i := 0
-		for some := range slices.Chunk(slabs, directoryLen) {
-			if !yield(i, some) {
-				return
-			}
-			i++
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -67,9 +68,7 @@ const (
 
 // New returns a store; it does not connect.
 func New(c Config) *Store {
-	if c.Prefix == "" {
-		c.Prefix = schema.DefaultPrefix
-	}
+	c.Prefix = cmp.Or(c.Prefix, schema.DefaultPrefix)
 	if c.CPU == nil {
 		c.CPU = flow.NewCPU(flow.HalfOfProcessors())
 	}

@@ -102,9 +102,7 @@ func Join(ctx context.Context, c Config) (*Membership, error) {
 	if c.About == nil {
 		c.About = func() About { return About{} }
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	listen, err := ListenAddress(c.Listen)
 	if err != nil {
 		return nil, err

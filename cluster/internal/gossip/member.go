@@ -73,8 +73,6 @@ func NewestOf(members []Member) map[string]Member {
 
 // NameOf is the name of an incarnation's node.
 func NameOf(incarnation string) string {
-	if end := strings.LastIndexByte(incarnation, '.'); end >= 0 {
-		return incarnation[:end]
-	}
-	return incarnation
+	name, _, _ := strings.CutLast(incarnation, ".")
+	return name
 }

@@ -3,6 +3,7 @@
 package hookqueue
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -111,9 +112,7 @@ func (q *Queue) Serve(ctx context.Context, endpoints []string) (map[string]webho
 			lowest = id
 		}
 	}
-	if lowest == "" {
-		lowest = start
-	}
+	lowest = cmp.Or(lowest, start)
 	places := map[string]webhook.Cursor{}
 	var writes []redisx.Write
 	for _, name := range endpoints {
@@ -149,10 +148,7 @@ func before(a, b string) bool {
 
 // Read implements [webhook.Queue].
 func (q *Queue) Read(ctx context.Context, after webhook.Cursor, n int) (events []webhook.Queued, more int, err error) {
-	if after == "" {
-		after = start
-	}
-	entries, err := q.client.XRangeN(ctx, q.key(), "("+string(after), "+", int64(n)).Result()
+	entries, err := q.client.XRangeN(ctx, q.key(), "("+string(cmp.Or(after, start)), "+", int64(n)).Result()
 	if err != nil {
 		return nil, 0, fmt.Errorf("webhooks cannot be read: %w", err)
 	}

@@ -1,6 +1,7 @@
 package redishealth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -66,9 +67,7 @@ func reserveOf(limit int64) int64 { return min(limit/reservePart, maxReserve) }
 
 // NewHeadroom returns a Headroom. Call Run to start polling.
 func NewHeadroom(c HeadroomConfig) *Headroom {
-	if c.StalledAfter == 0 {
-		c.StalledAfter = 30 * time.Second
-	}
+	c.StalledAfter = cmp.Or(c.StalledAfter, 30*time.Second)
 	return &Headroom{HeadroomConfig: c, pollNow: make(chan struct{}, 1), servers: map[string]*Server{}}
 }
 

@@ -59,8 +59,7 @@ func (t maxClientsHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		err := next(ctx, cmd)
 		if err != nil && redis.HasErrorPrefix(err, "max number of clients") {
-			now := time.Now()
-			t.open.lastRejected.Store(&now)
+			t.open.lastRejected.Store(new(time.Now()))
 			return ErrMaxClients
 		}
 		return err

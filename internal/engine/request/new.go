@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
@@ -51,10 +52,7 @@ func NewWrite(w Write, limits wire.Limits) (*Request, error) {
 	if _, err := patch.Parse(w.Patches, limits); err != nil {
 		return nil, err
 	}
-	r := &Request{Kind: AskWrite, Client: w.Client, If: w.If, Keys: patch.Quoted(w.Keys), Text: w.Patches}
-	if r.Client == "" {
-		r.Client = "server"
-	}
+	r := &Request{Kind: AskWrite, Client: cmp.Or(w.Client, "server"), If: w.If, Keys: patch.Quoted(w.Keys), Text: w.Patches}
 	r.setKey(w.Key, w.Body)
 	return r, nil
 }

@@ -4,6 +4,7 @@ package request
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 
@@ -108,10 +109,7 @@ var guarded = map[Kind]Kind{AskGuardedCreate: AskCreate, AskGuardedDelete: AskDe
 
 // Unguarded returns the kind that has the same effect, without a [Guard].
 func (k Kind) Unguarded() Kind {
-	if plain, ok := guarded[k]; ok {
-		return plain
-	}
-	return k
+	return cmp.Or(guarded[k], k)
 }
 
 // TakesSpace reports whether a request adds a significant amount of stored data. Such a request is

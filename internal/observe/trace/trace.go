@@ -3,6 +3,7 @@
 package trace
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"sync"
@@ -152,14 +153,11 @@ func (t *Tracer) Frames(room string, from int) (frames []Frame, next int) {
 }
 
 // Rooms lists the watched rooms.
-func (t *Tracer) Rooms() (rooms []string) {
+func (t *Tracer) Rooms() []string {
 	if !t.on.Load() {
 		return nil
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for id := range t.rooms {
-		rooms = append(rooms, id)
-	}
-	return rooms
+	return slices.Collect(maps.Keys(t.rooms))
 }

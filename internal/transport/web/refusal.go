@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -46,9 +47,7 @@ var noSpace = Refusal{"storage_down", http.StatusInsufficientStorage, 30, "the s
 func RefusalFor(err error) Refusal {
 	for _, row := range refusals {
 		if errors.Is(err, row.err) {
-			if row.Text == "" {
-				row.Text = err.Error()
-			}
+			row.Text = cmp.Or(row.Text, err.Error())
 			return row.Refusal
 		}
 	}

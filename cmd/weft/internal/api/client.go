@@ -3,11 +3,13 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -137,9 +139,7 @@ func (c *Client) send(ctx context.Context, r Request, path string) (*http.Respon
 	if err != nil {
 		return nil, unreachableError{errors.New("the API URL is invalid: expected a URL such as http://127.0.0.1:9090")}
 	}
-	for name, values := range r.Header {
-		request.Header[name] = values
-	}
+	maps.Copy(request.Header, r.Header)
 	if r.Body != nil && request.Header.Get("Content-Type") == "" {
 		request.Header.Set("Content-Type", "application/json")
 	}
@@ -154,8 +154,7 @@ func (c *Client) send(ctx context.Context, r Request, path string) (*http.Respon
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		var of *url.Error
-		if errors.As(err, &of) {
+		if of, ok := errors.AsType[*url.Error](err); ok {
 			err = of.Err // without the URL, which may hold a password
 		}
 		return nil, unreachableError{fmt.Errorf("the API at %s does not answer: check that weft is running there, or name the server with --config or --api-url: %w", c.displayURL(), err)}
@@ -181,9 +180,7 @@ func (c *Client) attempt(ctx context.Context, r Request) (_ *http.Response, paus
 	}
 	p.Status = response.StatusCode
 	p.maxRoomMemory, _ = strconv.Atoi(response.Header.Get(apiv1.MaxRoomMemory))
-	if p.Title == "" {
-		p.Title = http.StatusText(p.Status)
-	}
+	p.Title = cmp.Or(p.Title, http.StatusText(p.Status))
 	switch {
 	case p.Status == http.StatusNotModified:
 	case p.Status == http.StatusServiceUnavailable || p.Status == http.StatusTooManyRequests || p.Status == http.StatusGatewayTimeout:

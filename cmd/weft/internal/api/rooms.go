@@ -80,12 +80,8 @@ func (m mappedError) Unwrap() []error { return []error{m.error, m.sentinel} }
 
 // Document reads a document, as [room.Host] does.
 func (c *Client) Document(ctx context.Context, id string, keys ...string) (*room.Snapshot, error) {
-	query := url.Values{}
-	if len(keys) > 0 {
-		query["keys"] = keys
-	}
 	s := new(room.Snapshot)
-	_, err := c.JSON(ctx, Request{Method: http.MethodGet, Path: Path("rooms", id, "document"), Query: query, Retry: true}, s)
+	_, err := c.JSON(ctx, Request{Method: http.MethodGet, Path: Path("rooms", id, "document"), Query: url.Values{"keys": keys}, Retry: true}, s)
 	if err != nil {
 		return nil, mapStatus(err, map[int]error{http.StatusNotFound: room.ErrNoRoom})
 	}

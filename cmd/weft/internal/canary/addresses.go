@@ -1,6 +1,7 @@
 package canary
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,12 +52,8 @@ func everyAddress(
 		joined := 0
 		var why error
 		for _, address := range addresses[:min(len(addresses), maxAddresses)] {
-			port := u.Port()
-			if port == "" {
-				port = "80"
-			}
 			at := *u
-			at.Host = net.JoinHostPort(address.Unmap().String(), port)
+			at.Host = net.JoinHostPort(address.Unmap().String(), cmp.Or(u.Port(), "80"))
 			if err := probeAddress(ctx, at.Host); err != nil {
 				why = errors.Join(why, err)
 				fmt.Fprintf(report, "skipped %s: %v\n", at.Host, err)

@@ -1,6 +1,7 @@
 package canary
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -50,10 +51,7 @@ func HoldIdle(ctx context.Context, c Config) (between time.Duration, err error) 
 			if ctx.Err() != nil {
 				return 0, context.Cause(ctx)
 			}
-			since := began
-			if !first.IsZero() {
-				since = first
-			}
+			since := cmp.Or(first, began)
 			return 0, fmt.Errorf("%w after %s of silence: %w", ErrIdleClosed, time.Since(since).Round(100*time.Millisecond), err)
 		}
 	}

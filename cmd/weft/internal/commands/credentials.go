@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -109,9 +110,7 @@ func (p program) keysNew() cli.Command {
 			return err
 		}
 		now := time.Now().UTC()
-		if id == "" {
-			id = "key-" + now.Format("20060102-150405")
-		}
+		id = cmp.Or(id, "key-"+now.Format("20060102-150405"))
 		for _, s := range scopes {
 			if !slices.Contains(apikeys.Scopes, s) {
 				return settings.Invalid("scopes", "unknown scope %q; the scopes are %s", shorttext.Truncate(s, 50), strings.Join(apikeys.Scopes, ", "))

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,12 +91,8 @@ func (p program) runLoad(ctx context.Context, o *loadOptions, table settings.Tab
 	c := o.config
 	c.Workload = load.Workload(o.workload)
 	// In load.Config, 0 selects the default and a negative value means none.
-	if c.Warmup == 0 {
-		c.Warmup = -1
-	}
-	if c.Drain == 0 {
-		c.Drain = -1
-	}
+	c.Warmup = cmp.Or(c.Warmup, -1)
+	c.Drain = cmp.Or(c.Drain, -1)
 	if err := o.tokens(&c, table); err != nil {
 		return err
 	}
@@ -149,13 +146,7 @@ func (o *loadOptions) tokens(c *load.Config, table settings.Table) error {
 const maxLoadDuration = 48 * time.Hour
 
 func (o *loadOptions) snapshot() error {
-	n := o.config.Components
-	if n == 0 {
-		n = 100
-		if o.workload == string(load.Large) {
-			n = 100_000
-		}
-	}
+	n := cmp.Or(o.config.Components, load.Workload(o.workload).Components())
 	file, err := os.Create(o.writeSnapshot)
 	if err != nil {
 		return err

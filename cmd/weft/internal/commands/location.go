@@ -80,10 +80,8 @@ func (p *place) destinationGroups() settings.Table {
 // check finds conflicting settings and reads the named files.
 func (p *place) check() error {
 	var named []string
-	for _, s := range p.table[0].Settings[:1] {
-		if strings.HasPrefix(s.From(), "--") {
-			named = append(named, s.Name)
-		}
+	if strings.HasPrefix(p.url.From(), "--") {
+		named = append(named, p.url.Name)
 	}
 	for _, s := range p.table[1].Settings[:3] {
 		if s.IsSet() {

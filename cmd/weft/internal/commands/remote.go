@@ -46,8 +46,7 @@ func (p program) remote(name, args, usage string, own []*settings.Setting, r *re
 
 // withProblem returns err. With --json it first prints the response that caused it.
 func (p program) withProblem(r *remote, err error) error {
-	var refused *client.Problem
-	if r.asJSON && errors.As(err, &refused) && refused.JSON != nil {
+	if refused, ok := errors.AsType[*client.Problem](err); ok && r.asJSON && refused.JSON != nil {
 		err = errors.Join(err, p.writeBody(refused.JSON))
 	}
 	return err

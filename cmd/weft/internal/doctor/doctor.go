@@ -73,7 +73,7 @@ type Finding struct {
 }
 
 // Run runs all checks concurrently. The skipped ones come last.
-func Run(ctx context.Context, c Config) (all []Finding) {
+func Run(ctx context.Context, c Config) []Finding {
 	checks := []func(context.Context) []Finding{c.redis, c.layout, c.nodes, c.archive, c.ports, c.descriptors, c.server}
 	found := make([][]Finding, len(checks)+1)
 	var running sync.WaitGroup
@@ -86,10 +86,7 @@ func Run(ctx context.Context, c Config) (all []Finding) {
 	}
 	running.Go(func() { found[len(checks)] = c.balancer(ctx) })
 	running.Wait()
-	for _, list := range found {
-		all = append(all, list...)
-	}
-	made, left := split(withoutEchoes(all))
+	made, left := split(withoutEchoes(slices.Concat(found...)))
 	return append(made, left...)
 }
 

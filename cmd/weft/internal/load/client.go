@@ -53,9 +53,7 @@ func dial(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, room, 
 		cfg: cfg, rec: rec, room: room, id: id, isMeasured: counts,
 		synced: make(chan struct{}), acked: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
-	if _, err := rand.Read(c.mask[:]); err != nil {
-		return nil, err
-	}
+	rand.Read(c.mask[:])
 	c.handle = c.message
 	target := canvas.URL(cfg.URL, room, id, cfg.Token(room, id))
 	dialer := ws.Dialer{NetDial: func(ctx context.Context, network, addr string) (net.Conn, error) {

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -136,25 +137,22 @@ type Config struct {
 
 // withDefaults returns c with every zero field filled in.
 func (c Config) withDefaults() Config {
-	setDefault(&c.Workload, Document)
-	setDefault(&c.Rooms, 1)
-	setDefault(&c.RoomPrefix, "load")
-	setDefault(&c.Clients, 10)
-	setDefault(&c.Rate, 10)
-	setDefault(&c.Warmup, 2*time.Second)
-	setDefault(&c.Duration, 10*time.Second)
-	setDefault(&c.Drain, 5*time.Second)
-	setDefault(&c.StrokePoints, 4000)
-	setDefault(&c.PointsPerPatch, 4)
-	setDefault(&c.JoinInterval, 2*time.Second)
-	setDefault(&c.JoinTimeout, 30*time.Second)
-	setDefault(&c.RampTimeout, 2*time.Minute)
-	setDefault(&c.Dials, 32)
-	if c.Workload == Large {
-		setDefault(&c.Components, 100_000)
-	}
-	setDefault(&c.Components, 100)
-	setDefault(&c.Writers, c.Clients)
+	c.Workload = cmp.Or(c.Workload, Document)
+	c.Rooms = cmp.Or(c.Rooms, 1)
+	c.RoomPrefix = cmp.Or(c.RoomPrefix, "load")
+	c.Clients = cmp.Or(c.Clients, 10)
+	c.Rate = cmp.Or(c.Rate, 10)
+	c.Warmup = cmp.Or(c.Warmup, 2*time.Second)
+	c.Duration = cmp.Or(c.Duration, 10*time.Second)
+	c.Drain = cmp.Or(c.Drain, 5*time.Second)
+	c.StrokePoints = cmp.Or(c.StrokePoints, 4000)
+	c.PointsPerPatch = cmp.Or(c.PointsPerPatch, 4)
+	c.JoinInterval = cmp.Or(c.JoinInterval, 2*time.Second)
+	c.JoinTimeout = cmp.Or(c.JoinTimeout, 30*time.Second)
+	c.RampTimeout = cmp.Or(c.RampTimeout, 2*time.Minute)
+	c.Dials = cmp.Or(c.Dials, 32)
+	c.Components = cmp.Or(c.Components, c.Workload.Components())
+	c.Writers = cmp.Or(c.Writers, c.Clients)
 	if c.Workload == Idle {
 		c.Writers = 0
 	}
@@ -165,12 +163,12 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// setDefault sets *field to value if it is the zero value.
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
+// Components returns the default of [Config.Components].
+func (w Workload) Components() int {
+	if w == Large {
+		return 100_000
 	}
+	return 100
 }
 
 // validate expects defaults to have been applied.
@@ -213,9 +211,5 @@ func (c Config) validate() error {
 }
 
 func isLoopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }

@@ -26,11 +26,7 @@ var (
 // kindOf finds a message's type without decoding it. The first "type" member is the right one,
 // because the load generator never writes such a field to a document.
 func kindOf(message []byte) kind {
-	i := bytes.Index(message, typeField)
-	if i < 0 {
-		return kindOther
-	}
-	name := message[i+len(typeField):]
+	_, name, _ := bytes.Cut(message, typeField)
 	switch {
 	case bytes.HasPrefix(name, []byte(`patch"`)):
 		return kindPatch
@@ -60,11 +56,8 @@ func tags(dst []int64, message []byte) []int64 {
 
 // ackTag returns the tag of the patch that an ack answers; false if it answers a seeding patch.
 func ackTag(message []byte) (int64, bool) {
-	i := bytes.Index(message, ackField)
-	if i < 0 {
-		return 0, false
-	}
-	return number(message[i+len(ackField):])
+	_, id, _ := bytes.Cut(message, ackField)
+	return number(id)
 }
 
 // number reads the decimal digits at the start of b. It takes no sign, fraction or exponent: a tag

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -166,9 +167,8 @@ func (w *walk) add(p Progress) {
 	t := &w.total
 	*t = Progress{Room: p.Room, Rooms: t.Rooms + p.Rooms, Objects: t.Objects + p.Objects, Skipped: t.Skipped + p.Skipped, Bytes: t.Bytes + p.Bytes, Err: p.Err}
 	if p.Err != nil {
-		if w.problems++; w.first == nil {
-			w.first = p.Err
-		}
+		w.problems++
+		w.first = cmp.Or(w.first, p.Err)
 	}
 	if w.report != nil {
 		w.report(*t)

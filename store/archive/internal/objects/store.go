@@ -7,6 +7,7 @@ package objects
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -300,8 +301,5 @@ func (st *Store) tryConditionalWrites(ctx context.Context) error {
 			err = refused(first, "If-Match")
 		}
 	}
-	if removal := st.Remove(ctx, []string{key}); err == nil {
-		return removal
-	}
-	return err
+	return cmp.Or(err, st.Remove(ctx, []string{key}))
 }
