@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
@@ -93,9 +94,7 @@ func (m *refusalCache) Authorize(ctx context.Context, info Info) (room.Grant, er
 		if other == nil {
 			return m.callInner(ctx, key, info)
 		}
-		select {
-		case <-other.done:
-		case <-ctx.Done():
+		if !flow.Until(ctx, other.done) {
 			return room.Grant{}, ctx.Err()
 		}
 		switch {

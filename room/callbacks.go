@@ -48,12 +48,7 @@ func (c *callbacks) start(r *Room) {
 		defer close(done)
 		c.run(r)
 	}()
-	timeout := time.NewTimer(maxCallbackWait - debt/waitShare)
-	defer timeout.Stop()
-	select {
-	case <-done:
-	case <-timeout.C:
-	}
+	flow.Sleep(context.Background(), maxCallbackWait-debt/waitShare, done)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nextWait = began.Add(debt + waitShare*time.Since(began))

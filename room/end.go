@@ -51,12 +51,10 @@ func (m *Manager) CloseAll(ctx context.Context, c protocol.Close) error {
 		return err
 	case <-ctx.Done():
 	}
-	late := time.NewTimer(storageGrace)
-	defer late.Stop()
 	select {
 	case err := <-ended:
 		return err
-	case <-late.C:
+	case <-time.After(storageGrace):
 		return fmt.Errorf("%w: %w", ErrStillSaving, ctx.Err())
 	}
 }
@@ -81,11 +79,9 @@ func (m *Manager) closeAll(ctx context.Context, c protocol.Close) error {
 		shuts.Wait()
 		close(all)
 	}()
-	timeout := time.NewTimer(shutTimeout)
-	defer timeout.Stop()
 	select {
 	case <-all:
-	case <-timeout.C: // a room is busy with a message; the others need not wait for it
+	case <-time.After(shutTimeout): // a room is busy with a message; the others need not wait for it
 	}
 	errs := make([]error, len(rooms))
 	for i, r := range rooms {

@@ -278,9 +278,7 @@ func (m *Manager) room(ctx context.Context, id string, why purpose) (*Room, erro
 		defer budget.Rest(ctx)()
 	}
 	m.mu.Unlock()
-	select {
-	case <-l.done:
-	case <-ctx.Done():
+	if !flow.Until(ctx, l.done) {
 		return nil, fmt.Errorf("load room %q: %w", id, ctx.Err())
 	}
 	if why != toOpen && l.purpose == toOpen && errors.Is(l.err, ErrNoMemory) { // another caller began that load

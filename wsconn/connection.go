@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -142,12 +143,10 @@ func closeFor(err error) protocol.Close {
 // error is a [*ConnectError], [ErrConnectionClosed], or an error from the authorizer or the room,
 // and means the socket has been closed.
 func (c *Connection) Ready(ctx context.Context) (room.Session, error) {
-	select {
-	case <-c.ready:
-		return c.Session(), c.err
-	case <-ctx.Done():
+	if !flow.Until(ctx, c.ready) {
 		return nil, ctx.Err()
 	}
+	return c.Session(), c.err
 }
 
 // Session returns the session, or nil if it is not ready.

@@ -93,12 +93,8 @@ const closeGrace = time.Second
 func (s *Server) awaitCloseAcks(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, closeGrace)
 	defer cancel()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
 	for s.remaining() > 0 {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !flow.Sleep(ctx, 2*time.Millisecond, nil) {
 			return
 		}
 	}

@@ -78,10 +78,7 @@ func startKeySet(ctx context.Context, from call.Endpoint, cfg Config, log *slog.
 	own, stop := context.WithCancel(context.WithoutCancel(ctx))
 	s.stop = stop
 	go s.run(own)
-	select {
-	case <-first.done:
-	case <-ctx.Done():
-	}
+	flow.Until(ctx, first.done)
 	return s
 }
 
@@ -93,18 +90,10 @@ func (s *keySet) close() {
 
 func (s *keySet) run(ctx context.Context) {
 	defer close(s.done)
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.fetchNow:
-		case <-timer.C:
-		}
+	for next := time.Duration(0); flow.Sleep(ctx, next, s.fetchNow); {
 		r := s.begin()
 		keys, err := s.fetch(ctx)
-		next := s.interval
+		next = s.interval
 		if err != nil {
 			next = min(next, jwksCooldown)
 			if ctx.Err() == nil { // otherwise the server is just shutting down
@@ -115,7 +104,6 @@ func (s *keySet) run(ctx context.Context) {
 		if s.ready() != nil { // a server that is not ready gets no token that would trigger a fetch
 			next = min(next, jwksCooldown)
 		}
-		timer.Reset(next)
 	}
 }
 

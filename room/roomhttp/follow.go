@@ -152,9 +152,7 @@ func (f *follower) untilSynced(ctx context.Context, each func(serverMessage)) (i
 		if closed != nil {
 			return 0, ended(*closed)
 		}
-		select {
-		case <-f.wake:
-		case <-ctx.Done():
+		if !flow.Until(ctx, f.wake) {
 			return 0, ctx.Err()
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 const (
@@ -165,7 +167,7 @@ func (l *lane) start(ctx context.Context, f *delivery) {
 		var err error
 		f.park = nil
 		for try := range tries {
-			if try > 0 && !sleep(ctx, l.sender.config.schedule[try-1]) {
+			if try > 0 && !flow.Sleep(ctx, l.sender.config.schedule[try-1], nil) {
 				return
 			}
 			err = l.sender.send(ctx, l.queue, l.target, &f.Event)
@@ -189,17 +191,6 @@ func (l *lane) sendResult(ctx context.Context, f *delivery) {
 	select {
 	case l.results <- f:
 	case <-ctx.Done():
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 
@@ -272,7 +263,7 @@ func (l *lane) finish(ctx context.Context, f *delivery) (next time.Duration) {
 // later calls do after a short delay.
 func (l *lane) later(ctx context.Context, do func()) {
 	l.inFlight.Go(func() {
-		if sleep(ctx, time.Second) {
+		if flow.Sleep(ctx, time.Second, nil) {
 			do()
 		}
 	})

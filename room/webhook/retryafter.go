@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // maxRetryAfter caps the pause that an endpoint can ask for, so that one wrong header cannot stop
@@ -47,7 +49,7 @@ func (t *target) awaitBackoff(ctx context.Context) bool {
 		if left <= 0 {
 			return true
 		}
-		if !sleep(ctx, left) {
+		if !flow.Sleep(ctx, left, nil) {
 			return false
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/internal/storage/writebehind"
 	"github.com/weftsync/weft/room"
@@ -54,9 +55,7 @@ func (p *appStorage) call(ctx context.Context, id string, do func() error) (err 
 		if other == nil {
 			break
 		}
-		select {
-		case <-other:
-		case <-ctx.Done():
+		if !flow.Until(ctx, other) {
 			return ctx.Err()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -149,9 +150,7 @@ func locked(ctx context.Context, root *os.Root, key string, do func() error) err
 		} else if got {
 			return do()
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !flow.Sleep(ctx, wait, nil) {
 			return fmt.Errorf("another writer holds %s: %w", name, ctx.Err())
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 
@@ -15,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/internal/assembly"
 	"github.com/weftsync/weft/internal/flow"
 )
 
@@ -133,16 +133,13 @@ func (p *progress) update(format string, args ...any) {
 
 // wait shows what the command is waiting for, and for how long, until stop is called. Nothing else may use p meanwhile.
 func (p *progress) wait(what string) (stop func()) {
-	var showing sync.WaitGroup
-	ctx, cancel := context.WithCancel(context.Background())
-	showing.Go(func() {
+	stopShowing := assembly.Background(func(ctx context.Context) {
 		for flow.Sleep(ctx, progressInterval, nil) {
 			p.update("%s: %d s", what, time.Since(p.began)/time.Second)
 		}
 	})
 	return func() {
-		cancel()
-		showing.Wait()
+		stopShowing()
 		p.clear()
 	}
 }

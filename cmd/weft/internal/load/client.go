@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -220,20 +219,9 @@ func (c *client) close() {
 
 // closeAll closes every client, several at a time.
 func closeAll(clients []*client) {
-	work := make(chan *client)
-	var wait sync.WaitGroup
-	for range 16 {
-		wait.Go(func() {
-			for c := range work {
-				c.close()
-			}
-		})
-	}
-	for _, c := range clients {
+	each(context.Background(), 16, clients, func(c *client) {
 		if c != nil {
-			work <- c
+			c.close()
 		}
-	}
-	close(work)
-	wait.Wait()
+	})
 }

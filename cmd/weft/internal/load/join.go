@@ -19,17 +19,9 @@ func joins(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, p pla
 	var wait sync.WaitGroup
 	defer wait.Wait()
 	under := flow.NewSemaphore(maxJoins)
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for i := 0; ; i++ {
 		at := p.start + int64(i)*int64(cfg.JoinInterval)
-		if at >= p.end {
-			return
-		}
-		timer.Reset(time.Duration(at - rec.now()))
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
+		if at >= p.end || sleepUntil(ctx, rec, at) != nil {
 			return
 		}
 		if !under.TryAcquire() {

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // portsPerSource is how many connections use one loopback source address before moving to the next.
@@ -103,22 +105,14 @@ func source(cfg *Config, i int) net.IP {
 
 // each calls do for every item, at most parallel at a time, and waits for all calls. It starts no
 // new calls once ctx is done.
-func each(ctx context.Context, parallel int, items []int, do func(int)) {
-	work := make(chan int)
-	var wait sync.WaitGroup
-	for range min(parallel, len(items)) {
-		wait.Go(func() {
-			for i := range work {
-				do(i)
-			}
-		})
-	}
-	for _, i := range items {
+func each[T any](ctx context.Context, parallel int, items []T, do func(T)) {
+	var g errgroup.Group
+	g.SetLimit(parallel)
+	for _, item := range items {
 		if ctx.Err() != nil {
 			break
 		}
-		work <- i
+		g.Go(func() error { do(item); return nil })
 	}
-	close(work)
-	wait.Wait()
+	_ = g.Wait() // no call returns an error
 }

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // sampleInterval is how often the server's memory is sampled.
@@ -184,14 +186,10 @@ func drain(ctx context.Context, cfg *Config, rec *recorder) {
 }
 
 func sleepUntil(ctx context.Context, rec *recorder, t int64) error {
-	timer := time.NewTimer(time.Duration(t - rec.now()))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
+	if !flow.Sleep(ctx, time.Duration(t-rec.now()), nil) {
 		return fmt.Errorf("load: cut off: %w", ctx.Err())
 	}
+	return nil
 }
 
 // measureServer returns the server's usage, or zero if there is no PID.

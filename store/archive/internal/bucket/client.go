@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -71,9 +72,7 @@ func (c *Client) Do(ctx context.Context, r Request) (Reply, error) {
 		if !passing || attempt == maxAttempts {
 			return reply, err
 		}
-		select {
-		case <-time.After(rand.N(100 * time.Millisecond << attempt)):
-		case <-ctx.Done():
+		if !flow.Sleep(ctx, rand.N(100*time.Millisecond<<attempt), nil) {
 			return Reply{}, ctx.Err()
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"time"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // maxThrottledAttempts bounds how often a request is sent to a store that answers 429.
@@ -26,9 +28,7 @@ func (p RetryTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		_, _ = io.CopyN(io.Discard, reply.Body, maxErrorBytes) // only so that the connection can be used again
 		reply.Body.Close()
-		select {
-		case <-time.After(time.Second + rand.N(200*time.Millisecond)):
-		case <-r.Context().Done():
+		if !flow.Sleep(r.Context(), time.Second+rand.N(200*time.Millisecond), nil) {
 			return nil, fmt.Errorf("the store asks for fewer requests (429): %w", r.Context().Err())
 		}
 		if r.ContentLength != 0 {
