@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -99,8 +98,7 @@ func (r Revocations) All(ctx context.Context) (map[string]time.Time, error) {
 		ID    string
 		Until time.Time
 	}](ctx, r.c, "/revocations")
-	var p *Problem
-	if errors.As(err, &p) && p.Status == http.StatusForbidden {
+	if StatusOf(err) == http.StatusForbidden {
 		if first, pageErr := r.c.firstPage(ctx); pageErr == nil && !first.Revoked {
 			return nil, nil
 		}

@@ -91,6 +91,14 @@ func (p *Problem) Error() string {
 	return what
 }
 
+// StatusOf returns the HTTP status with which the server has refused a request, or 0 for any other error.
+func StatusOf(err error) int {
+	if p, ok := errors.AsType[*Problem](err); ok {
+		return p.Status
+	}
+	return 0
+}
+
 const (
 	// maxAttempts limits the attempts against a busy server, and maxRetryDelay the delay between them.
 	maxAttempts   = 5

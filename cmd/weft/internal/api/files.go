@@ -31,7 +31,7 @@ type Files struct {
 // All describes all files. If the server has files turned off, that is an error only for a room that is known to have some.
 func (f Files) All(ctx context.Context) ([]filestore.Info, error) {
 	list, err := all[filestore.Info](ctx, f.client, Path("rooms", f.room, "files"))
-	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusNotImplemented {
+	if StatusOf(err) == http.StatusNotImplemented {
 		if rooms, _ := f.client.RoomsWithFiles(ctx, f.room); !slices.Contains(rooms, f.room) {
 			return nil, nil
 		}

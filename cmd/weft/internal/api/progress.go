@@ -33,8 +33,7 @@ func (p *Progress) note(r Request, err error) {
 	}
 	// A full server still answers reads. One that finds a room to exist has had the memory for its file.
 	writesRoom := r.Method != http.MethodGet && strings.HasPrefix(r.Path, "/rooms/")
-	problem, _ := errors.AsType[*Problem](err)
-	exists := problem != nil && problem.Status == http.StatusPreconditionFailed
+	exists := StatusOf(err) == http.StatusPreconditionFailed
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {

@@ -17,9 +17,8 @@ import (
 
 // mapStatus attaches to err the [room.Host] error that its HTTP status stands for.
 func mapStatus(err error, of map[int]error) error {
-	var p *Problem
-	if errors.As(err, &p) && of[p.Status] != nil && !isUnknownRoute(err) {
-		return mappedError{err, of[p.Status]}
+	if sentinel := of[StatusOf(err)]; sentinel != nil && !isUnknownRoute(err) {
+		return mappedError{err, sentinel}
 	}
 	return err
 }

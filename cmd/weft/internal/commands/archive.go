@@ -260,7 +260,7 @@ func (p program) archiveWarm() cli.Command {
 			return err
 		}
 		rooms, err := warm(ctx, &at.Client, newStatus(p.Stderr))
-		if refused, ok := errors.AsType[*client.Problem](err); ok && refused.Status == http.StatusNotImplemented {
+		if client.StatusOf(err) == http.StatusNotImplemented {
 			return err
 		} else if err != nil {
 			return fmt.Errorf("not all rooms are in Redis: %w", err)

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -141,7 +140,7 @@ func (d *deletion) deleteAll(ctx context.Context, sizes map[string]int) (deleted
 			request := d.request(id)
 			request.Retry = true
 			_, err := d.server.JSON(ctx, request, nil)
-			if problem, is := errors.AsType[*client.Problem](err); is && problem.Status == http.StatusNotFound {
+			if client.StatusOf(err) == http.StatusNotFound {
 				err = nil // by an earlier attempt, or by someone else
 			}
 			if err != nil && (ctx.Err() != nil || isFatal(err)) {

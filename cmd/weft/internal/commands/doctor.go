@@ -232,15 +232,11 @@ func (p program) writeFindings(w io.Writer, all []doctor.Finding) error {
 	color := p.style(w)
 	rows := [][]cell{}
 	for _, f := range all {
-		about := f.Check
-		if f.At != "" {
-			about += " " + f.At
-		}
 		text := f.Text
 		if f.Todo != "" {
 			text += ": " + f.Todo
 		}
-		rows = append(rows, []cell{{text: f.Level.String(), color: map[doctor.Level]string{doctor.OK: green, doctor.Warning: yellow, doctor.Error: red}[f.Level]}, {text: about}, {text: text}})
+		rows = append(rows, []cell{{text: f.Level.String(), color: map[doctor.Level]string{doctor.OK: green, doctor.Warning: yellow, doctor.Error: red}[f.Level]}, {text: f.Subject()}, {text: text}})
 	}
 	return color.table(w, nil, rows)
 }

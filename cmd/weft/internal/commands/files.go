@@ -3,7 +3,6 @@ package commands
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -28,13 +27,9 @@ import (
 func (p program) filesList() cli.Command {
 	var r remote
 	return p.remote("files list", "ROOM", "list a room's files", nil, &r, func(ctx context.Context, args []string) error {
-		files, err := listAll[json.RawMessage](ctx, &r, client.Path("rooms", args[0], "files"), url.Values{}, 0)
-		if err != nil {
-			return err
-		}
-		return printList(p, &r, files, []string{"ID", "BYTES", "TYPE", "STORED"}, rowOf(func(f apiv1.File) []cell {
+		return printAll(ctx, p, &r, client.Path("rooms", args[0], "files"), url.Values{}, []string{"ID", "BYTES", "TYPE", "STORED"}, func(f apiv1.File) []cell {
 			return []cell{{text: printable(f.ID)}, size(int(f.Size)), {text: printable(cmp.Or(f.Type, "damaged"))}, {text: ago(&f.Created)}}
-		}))
+		})
 	})
 }
 

@@ -52,7 +52,7 @@ func (p program) history() cli.Command {
 			return err
 		}
 		head := []string{"WHEN", "FROM", "TO", "KIND", "SUBJECT", "CLIENT", "SHAPES", "CREATED", "CHANGED", "DELETED"}
-		return printList(p, &r, all.page, head, rowOf(func(i apiv1.HistoryItem) []cell {
+		return printList(p, &r, all.page, head, func(i apiv1.HistoryItem) []cell {
 			subject := "-"
 			if i.Subject != nil {
 				subject = printable(*i.Subject)
@@ -64,7 +64,7 @@ func (p program) history() cli.Command {
 				{text: shownTime(i.EndedAt)}, timestamp(i.From), timestamp(i.To), {text: i.Kind}, {text: subject}, {text: printable(cmp.Or(i.ClientID, "-"))},
 				shapes(i.Entities), number(i.Created), number(i.Changed), number(i.Deleted),
 			}
-		}))
+		})
 	})
 }
 
@@ -258,5 +258,5 @@ func shellWord(text string) string {
 	if plainWord.MatchString(text) {
 		return text
 	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return settings.ShellWord(text)
 }

@@ -3,8 +3,6 @@ package commands
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -115,7 +113,7 @@ func replacementNote(ctx context.Context, r *remote, id, subject string) string 
 // absenceNote returns a note if a subject is not in a room, since a measure succeeds for a misspelt name too.
 func absenceNote(ctx context.Context, r *remote, id, subject string) string {
 	sessions, err := listAll[session](ctx, r, client.Path("rooms", id, "sessions"), url.Values{}, 0)
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound {
+	if client.StatusOf(err) == http.StatusNotFound {
 		return "; there is no such room yet"
 	}
 	var present []string
@@ -143,22 +141,18 @@ type moderatedSubject struct {
 func (p program) subjects() cli.Command {
 	var r remote
 	return p.remote("subjects", "ROOM", "list the people who have a ban or a grant in a room", nil, &r, func(ctx context.Context, args []string) error {
-		subjects, err := listAll[json.RawMessage](ctx, &r, client.Path("rooms", args[0], "subjects"), url.Values{}, 0)
-		if err != nil {
-			return err
-		}
 		end := func(until time.Time) cell {
 			if until.IsZero() {
 				return cell{}
 			}
 			return cell{text: until.Format(time.RFC3339)}
 		}
-		return printList(p, &r, subjects, []string{"SUBJECT", "PERMISSIONS", "ROLE", "GRANTED UNTIL", "BANNED UNTIL", "REASON"}, rowOf(func(s moderatedSubject) []cell {
+		return printAll(ctx, p, &r, client.Path("rooms", args[0], "subjects"), url.Values{}, []string{"SUBJECT", "PERMISSIONS", "ROLE", "GRANTED UNTIL", "BANNED UNTIL", "REASON"}, func(s moderatedSubject) []cell {
 			var role cell
 			if s.Grant.Role != nil {
 				role.text = printable(cmp.Or(*s.Grant.Role, "(default)"))
 			}
 			return []cell{{text: printable(s.Subject)}, {text: s.Grant.Permissions}, role, end(s.Grant.Until), end(s.Ban.Until), {text: printable(s.Ban.Reason)}}
-		}))
+		})
 	})
 }

@@ -20,17 +20,13 @@ import (
 func (p program) nodes() cli.Command {
 	var r remote
 	return p.remote("nodes", "", "list the nodes that serve rooms", nil, &r, func(ctx context.Context, _ []string) error {
-		nodes, err := listAll[json.RawMessage](ctx, &r, "/nodes", url.Values{}, 0)
-		if err != nil {
-			return err
-		}
-		return printList(p, &r, nodes, []string{"NODE", "STATE", "SOCKETS", "ROOMS", "PARTITIONS", "STARTED", "VERSION"}, rowOf(func(n driver.NodeInfo) []cell {
+		return printAll(ctx, p, &r, "/nodes", url.Values{}, []string{"NODE", "STATE", "SOCKETS", "ROOMS", "PARTITIONS", "STARTED", "VERSION"}, func(n driver.NodeInfo) []cell {
 			color := yellow
 			if n.State == driver.NodeActive {
 				color = green
 			}
 			return []cell{{text: printable(n.Name)}, {text: string(n.State), color: color}, number(n.Sockets), number(n.Rooms), number(n.Partitions), {text: ago(&n.StartedAt)}, {text: n.Version}}
-		}))
+		})
 	})
 }
 

@@ -131,17 +131,17 @@ func pageLength(limit, have int) int {
 }
 
 // printList prints a list as JSON, or as a table with a row for each item.
-func printList(p program, r *remote, items page[json.RawMessage], head []string, row func(json.RawMessage) ([]cell, error)) error {
+func printList[T any](p program, r *remote, items page[json.RawMessage], head []string, row func(T) []cell) error {
 	if r.asJSON {
 		return p.writeJSON(items)
 	}
 	rows := [][]cell{}
-	for _, item := range items.Items {
-		cells, err := row(item)
-		if err != nil {
+	for _, text := range items.Items {
+		var item T
+		if json.Unmarshal(text, &item) != nil {
 			return errors.New("cannot understand the response: the server runs another version")
 		}
-		rows = append(rows, cells)
+		rows = append(rows, row(item))
 	}
 	if err := p.style(p.Stdout).table(p.Stdout, head, rows); err != nil || items.Next == nil {
 		return err
@@ -150,13 +150,13 @@ func printList(p program, r *remote, items page[json.RawMessage], head []string,
 	return err
 }
 
-// rowOf adapts row to take an item as raw JSON.
-func rowOf[T any](row func(T) []cell) func(json.RawMessage) ([]cell, error) {
-	return func(text json.RawMessage) ([]cell, error) {
-		var item T
-		err := json.Unmarshal(text, &item)
-		return row(item), err
+// printAll fetches a whole list, and prints it with [printList].
+func printAll[T any](ctx context.Context, p program, r *remote, path string, query url.Values, head []string, row func(T) []cell) error {
+	items, err := listAll[json.RawMessage](ctx, r, path, query, 0)
+	if err != nil {
+		return err
 	}
+	return printList(p, r, items, head, row)
 }
 
 func number[N int | int64](n N) cell { return cell{text: humanize.Comma(int64(n)), right: true} }

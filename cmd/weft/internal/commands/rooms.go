@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -41,7 +40,7 @@ func (p program) rooms() cli.Command {
 		if stop(); err != nil {
 			return err
 		}
-		return printList(p, &r, rooms, []string{"ROOM", "SESSIONS", "KEYS", "BYTES", "CHANGED", "OWNER"}, rowOf(func(i room.Info) []cell {
+		return printList(p, &r, rooms, []string{"ROOM", "SESSIONS", "KEYS", "BYTES", "CHANGED", "OWNER"}, func(i room.Info) []cell {
 			if i.Damaged {
 				return []cell{{text: printable(i.ID)}, {}, {}, {}, {text: "damaged: see docs/recovery.md"}, {text: i.Owner}}
 			}
@@ -49,7 +48,7 @@ func (p program) rooms() cli.Command {
 				return []cell{{text: printable(i.ID)}, {right: true}, {right: true}, {right: true}, {text: "deleted"}, {text: i.Owner}}
 			}
 			return []cell{{text: printable(i.ID)}, number(i.Sessions), number(i.Keys), size(i.Bytes), {text: ago(i.LastChange)}, {text: i.Owner}}
-		}))
+		})
 	})
 }
 
@@ -92,11 +91,7 @@ type session struct {
 func (p program) sessions() cli.Command {
 	var r remote
 	return p.remote("sessions", "ROOM", "list the sessions in a room", nil, &r, func(ctx context.Context, args []string) error {
-		sessions, err := listAll[json.RawMessage](ctx, &r, client.Path("rooms", args[0], "sessions"), url.Values{}, 0)
-		if err != nil {
-			return err
-		}
-		return printList(p, &r, sessions, []string{"CLIENT", "PERMISSIONS", "CONNECTED", "NODE", "SUBJECT", "ROLE", "METADATA"}, rowOf(func(s session) []cell {
+		return printAll(ctx, p, &r, client.Path("rooms", args[0], "sessions"), url.Values{}, []string{"CLIENT", "PERMISSIONS", "CONNECTED", "NODE", "SUBJECT", "ROLE", "METADATA"}, func(s session) []cell {
 			metadata := string(s.Metadata)
 			if metadata == "null" {
 				metadata = ""
@@ -109,7 +104,7 @@ func (p program) sessions() cli.Command {
 				{text: printable(s.ClientID)}, {text: s.Permissions}, {text: ago(s.ConnectedAt)}, {text: s.Node},
 				{text: printable(*cmp.Or(s.Subject, new("")))}, {text: role}, {text: shorttext.Truncate(metadata, 200)},
 			}
-		}))
+		})
 	})
 }
 
@@ -129,12 +124,9 @@ func (p program) kick() cli.Command {
 		if err != nil {
 			return err
 		}
-		query := url.Values{}
+		query := queryOf("reason", reason)
 		if ban > 0 {
 			query.Set("ban", ban.String())
-		}
-		if reason != "" {
-			query.Set("reason", reason)
 		}
 		gone := page[session]{Items: []session{}}
 		for _, s := range all.Items {
@@ -142,8 +134,7 @@ func (p program) kick() cli.Command {
 				continue
 			}
 			_, err := r.JSON(ctx, client.Request{Method: http.MethodDelete, Path: path + client.Path(s.ID), Query: query}, nil)
-			var of *client.Problem
-			if err != nil && !(errors.As(err, &of) && of.Status == http.StatusNotFound && len(gone.Items) > 0) { // the ban already closed this session
+			if err != nil && !(client.StatusOf(err) == http.StatusNotFound && len(gone.Items) > 0) { // the ban already closed this session
 				return err
 			}
 			gone.Items = append(gone.Items, s)

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -160,9 +159,9 @@ func howToUndo(ctx context.Context, r *remote, id, author string, done apiv1.Res
 	// A revert, unlike a restore, keeps what people do in the meantime.
 	at := apiv1.Moment(strconv.FormatInt(done.Timestamp, 10))
 	_, err := r.History(ctx, post(client.Path("rooms", id, "revert"), apiv1.Revert{From: at, To: at, ClientID: author, DryRun: true}), nil)
-	if refused, is := errors.AsType[*client.Problem](err); is && refused.Status == http.StatusGone {
+	if status := client.StatusOf(err); status == http.StatusGone {
 		return "This cannot be undone, except to a named version: the server keeps no earlier moments (--history-retention).\n"
-	} else if is && refused.Status == http.StatusNotImplemented {
+	} else if status == http.StatusNotImplemented {
 		return "This cannot be undone, except from an export: the server has no archive (--archive-url).\n"
 	} else if err != nil {
 		return "It is not known whether this can be undone: " + shorttext.OneLine(err) + "\n"

@@ -17,11 +17,7 @@ import (
 func (p program) webhooksList() cli.Command {
 	var r remote
 	return p.remote("webhooks list", "", "list the webhook endpoints and their status", nil, &r, func(ctx context.Context, _ []string) error {
-		endpoints, err := listAll[json.RawMessage](ctx, &r, "/webhooks", url.Values{}, 0)
-		if err != nil {
-			return err
-		}
-		return printList(p, &r, endpoints, []string{"ENDPOINT", "STATE", "WAITING", "FAILED", "EVENTS", "ROOMS"}, rowOf(func(e struct {
+		return printAll(ctx, p, &r, "/webhooks", url.Values{}, []string{"ENDPOINT", "STATE", "WAITING", "FAILED", "EVENTS", "ROOMS"}, func(e struct {
 			ID              string
 			Events, Rooms   []string
 			Off             bool
@@ -32,7 +28,7 @@ func (p program) webhooksList() cli.Command {
 				state = cell{text: "off", color: red}
 			}
 			return []cell{{text: printable(e.ID)}, state, number(e.Waiting), number(e.Failed), {text: orAll(e.Events)}, {text: orAll(e.Rooms)}}
-		}))
+		})
 	})
 }
 
@@ -54,21 +50,13 @@ func (p program) webhooksFailed() cli.Command {
 		endpoint string
 	)
 	return p.remote("webhooks failed", "", "list events whose delivery failed and is no longer retried", []*settings.Setting{ofEndpoint(&endpoint)}, &r, func(ctx context.Context, _ []string) error {
-		query := url.Values{}
-		if endpoint != "" {
-			query.Set("endpoint", endpoint)
-		}
-		failed, err := listAll[json.RawMessage](ctx, &r, "/webhooks/failed", query, 0)
-		if err != nil {
-			return err
-		}
-		return printList(p, &r, failed, []string{"EVENT", "ENDPOINT", "TYPE", "ROOM", "CREATED", "ATTEMPTS", "ERROR"}, rowOf(func(f struct {
+		return printAll(ctx, p, &r, "/webhooks/failed", queryOf("endpoint", endpoint), []string{"EVENT", "ENDPOINT", "TYPE", "ROOM", "CREATED", "ATTEMPTS", "ERROR"}, func(f struct {
 			ID, Endpoint, Type, Room, Error string
 			Time                            time.Time
 			Tries                           int
 		}) []cell {
 			return []cell{{text: printable(f.ID)}, {text: printable(f.Endpoint)}, {text: f.Type}, {text: printable(f.Room)}, {text: ago(&f.Time)}, number(f.Tries), {text: printable(f.Error)}}
-		}))
+		})
 	})
 }
 

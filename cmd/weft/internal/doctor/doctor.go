@@ -72,6 +72,9 @@ type Finding struct {
 	Value  float64 `json:"value"`
 }
 
+// Subject returns the check's name, followed by its address if it has one.
+func (f Finding) Subject() string { return strings.TrimSuffix(f.Check+" "+f.At, " ") }
+
 // Run runs all checks concurrently. The skipped ones come last.
 func Run(ctx context.Context, c Config) []Finding {
 	checks := []func(context.Context) []Finding{c.redis, c.layout, c.nodes, c.archive, c.ports, c.descriptors, c.server}

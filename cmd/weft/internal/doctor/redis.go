@@ -67,11 +67,8 @@ func findingsOf(s cluster.Examined) (all []Finding) {
 			}
 			continue
 		}
-		r, level := s.Remarks[at], Warning
-		if r.Unfit {
-			level = Error
-		}
-		all = append(all, findingFrom("redis "+r.About, level, s.Address, "Redis "+r.Text))
+		r := s.Remarks[at]
+		all = append(all, remarkFinding(r, s.Address))
 		if r.Unfit && r.About != "policy" {
 			break // the remaining checks did not run
 		}
@@ -148,11 +145,7 @@ func (c Config) layout(ctx context.Context) (all []Finding) {
 	}
 	remarks, _ := cluster.ExamineLayout(ctx, c.Redis, c.Prefix) // the Redis check reports an error
 	for _, r := range remarks {
-		level := Warning
-		if r.Unfit {
-			level = Error
-		}
-		all = append(all, findingFrom("redis "+r.About, level, "", "Redis "+r.Text))
+		all = append(all, remarkFinding(r, ""))
 	}
 	return all
 }
@@ -171,4 +164,12 @@ func (c Config) nodes(ctx context.Context) []Finding {
 		f.Text = fmt.Sprintf("%d live: %s", len(names), strings.Join(names[:min(len(names), 10)], ", "))
 	}
 	return []Finding{f}
+}
+
+func remarkFinding(r cluster.Remark, at string) Finding {
+	level := Warning
+	if r.Unfit {
+		level = Error
+	}
+	return findingFrom("redis "+r.About, level, at, "Redis "+r.Text)
 }

@@ -75,11 +75,7 @@ func Nagios(w io.Writer, all []Finding) error {
 	var first []string
 	var rest, data strings.Builder
 	for _, f := range all {
-		line := f.Check
-		if f.At != "" {
-			line += " " + f.At
-		}
-		line += ": " + f.Text
+		line := f.Subject() + ": " + f.Text
 		if f.Level == worst && worst != OK {
 			first = append(first, line)
 		}
