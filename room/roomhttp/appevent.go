@@ -19,12 +19,8 @@ func (a *api) sayOperations() []operation {
 func (a *api) postEvent(x *exchange) error {
 	text, free, err := a.bodies.read(x, maxEvent)
 	defer free()
-	if err == nil {
-		err = a.config.Host.Say(x.r.Context(), x.room, text)
-	}
 	if err != nil {
 		return err
 	}
-	x.w.WriteHeader(http.StatusNoContent)
-	return nil
+	return a.config.Host.Say(x.r.Context(), x.room, text)
 }

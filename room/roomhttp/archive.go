@@ -84,18 +84,10 @@ func (a *api) warmArchive(x *exchange) error {
 		if err != nil {
 			return a.archiveUnread(err, "the archive cannot be read")
 		}
-		page := apiv1.Warmed{Rooms: rooms}
-		if next != "" {
-			page.Next = &next
-		}
-		return x.send(http.StatusOK, page)
+		return x.send(http.StatusOK, apiv1.Warmed{Rooms: rooms, Next: unlessEmpty(next)})
 	})
 }
 
 func (a *api) coolArchive(x *exchange) error {
-	err := a.withColdRooms(func(host driver.Cluster) error { return host.Cool(x.r.Context()) })
-	if err == nil {
-		x.w.WriteHeader(http.StatusNoContent)
-	}
-	return err
+	return a.withColdRooms(func(host driver.Cluster) error { return host.Cool(x.r.Context()) })
 }

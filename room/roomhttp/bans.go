@@ -65,11 +65,7 @@ func (a *api) setBan(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	if err := a.config.Host.Ban(x.r.Context(), x.room, client, ttl, b.Reason); err != nil {
-		return err
-	}
-	x.w.WriteHeader(http.StatusNoContent)
-	return nil
+	return a.config.Host.Ban(x.r.Context(), x.room, client, ttl, b.Reason)
 }
 
 // parseTTL reads how long a ban or a revocation lasts.
@@ -143,11 +139,8 @@ func (a *api) lift(x *exchange, bans ...apiv1.Ban) error {
 		}
 	}
 	if len(bans) == 0 {
-		if err := a.flush(x); err != nil {
-			return err
-		}
+		return a.flush(x)
 	}
-	x.w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 

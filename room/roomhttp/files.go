@@ -95,11 +95,7 @@ func shownFiles(list []files.Info) []apiv1.File {
 
 // sendListed sends a page of a list, which is the last if next is empty.
 func sendListed[T any](x *exchange, items []T, next string) error {
-	page := apiv1.List[T]{Items: items}
-	if next != "" {
-		page.Next = &next
-	}
-	return x.send(http.StatusOK, page)
+	return x.send(http.StatusOK, apiv1.List[T]{Items: items, Next: unlessEmpty(next)})
 }
 
 func (a *api) listFiles(x *exchange) error {
@@ -169,11 +165,7 @@ func (a *api) getFile(x *exchange) error {
 }
 
 func (a *api) deleteFile(x *exchange) error {
-	err := a.files.Delete(x.r.Context(), x.room, x.r.PathValue("id"))
-	if err == nil {
-		x.w.WriteHeader(http.StatusNoContent)
-	}
-	return err
+	return a.files.Delete(x.r.Context(), x.room, x.r.PathValue("id"))
 }
 
 func (a *api) pruneFiles(x *exchange) error {

@@ -135,7 +135,7 @@ func (a *api) runClaimed(x *exchange, name string, claim receipt) error {
 	defer cancel()
 	held, inner := &bufferedResponse{ResponseWriter: x.w}, *x
 	inner.w, inner.r = held, x.r.WithContext(ctx)
-	failure := x.op.do(&inner)
+	failure := inner.run()
 	outcome := ""
 	if failure == nil {
 		outcome = receipt{Request: claim.Request, Until: time.Now().Add(receiptTTL).Unix(), Status: held.status, Body: string(held.body)}.String()

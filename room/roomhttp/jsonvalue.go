@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/memory/pieces"
 	"github.com/weftsync/weft/internal/text/jsonvalue"
 )
@@ -76,20 +77,14 @@ func encode(b []byte, value any) []byte {
 	case object:
 		b = append(b, '{')
 		for i, name := range slices.Sorted(maps.Keys(value)) {
-			if i > 0 {
-				b = append(b, ',')
-			}
-			b, _ = jsontext.AppendQuote(pieces.GrowByHalf(b, len(name)+len(`,"":`)), name) // fails only on invalid UTF-8, which it replaces
+			b, _ = jsontext.AppendQuote(pieces.GrowByHalf(patch.Comma(b, i == 0), len(name)+len(`,"":`)), name) // fails only on invalid UTF-8, which it replaces
 			b = encode(append(b, ':'), value[name])
 		}
 		return append(b, '}')
 	case []any:
 		b = append(b, '[')
 		for i := range value {
-			if i > 0 {
-				b = append(b, ',')
-			}
-			b = encode(b, value[i])
+			b = encode(patch.Comma(b, i == 0), value[i])
 		}
 		return append(b, ']')
 	case bool:

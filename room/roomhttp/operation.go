@@ -166,7 +166,16 @@ func (a *api) guard(x *exchange) (err error) {
 	if x.op.writes() && x.op.keys == storedByAPI && x.header(idempotencyKey) != "" {
 		return a.runIdempotent(x)
 	}
-	return x.op.do(x)
+	return x.run()
+}
+
+// run calls the operation. If its answer has no body, run also sends the status.
+func (x *exchange) run() error {
+	err := x.op.do(x)
+	if err == nil && x.op.status == http.StatusNoContent {
+		x.w.WriteHeader(http.StatusNoContent)
+	}
+	return err
 }
 
 // auditMessage is the message of the audit line. A search of the log for writes must not find dry runs.
@@ -285,6 +294,15 @@ func (x *exchange) text(name string) string {
 		return values[0]
 	}
 	return ""
+}
+
+// boolean returns a parameter that is true or false. An empty one is false.
+func (x *exchange) boolean(name string) (bool, error) {
+	text := x.text(name)
+	if text != "" && text != "true" && text != "false" {
+		return false, problem(http.StatusBadRequest, "%s must be true or false", name)
+	}
+	return text == "true", nil
 }
 
 // header is like text for a header. It returns the first value.

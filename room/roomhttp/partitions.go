@@ -23,11 +23,7 @@ func (a *api) listPartitions(x *exchange) error {
 			return err
 		}
 		for _, id := range owners {
-			if id == "" {
-				p.Owners = append(p.Owners, nil)
-				continue
-			}
-			p.Owners = append(p.Owners, &id)
+			p.Owners = append(p.Owners, unlessEmpty(id))
 		}
 	}
 	return x.send(http.StatusOK, p)

@@ -63,9 +63,9 @@ func (a *api) putPresence(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	counts := x.text("count")
-	if counts != "" && counts != "true" && counts != "false" {
-		return problem(http.StatusBadRequest, "count must be true or false")
+	counts, err := x.boolean("count")
+	if err != nil {
+		return err
 	}
 	text, free, err := a.bodies.read(x, int64(a.config.Limits.MaxMessageBytes))
 	defer free()
@@ -88,11 +88,7 @@ func (a *api) putPresence(x *exchange) error {
 	if err := a.checkPresenceRules(x, client, patches); err != nil {
 		return err
 	}
-	if err := a.publishPresence(x, agentKey{x.room, client, counts == "true"}, patches, ttl); err != nil {
-		return err
-	}
-	x.w.WriteHeader(http.StatusNoContent)
-	return nil
+	return a.publishPresence(x, agentKey{x.room, client, counts}, patches, ttl)
 }
 
 // readPresence parses a [Presence] without copying. It returns nil if the list is empty.
@@ -144,11 +140,7 @@ func (a *api) publishPresence(x *exchange, key agentKey, patches []byte, ttl tim
 }
 
 func (a *api) deletePresence(x *exchange) error {
-	if err := a.endPresence(x, x.r.PathValue("client"), ""); err != nil {
-		return err
-	}
-	x.w.WriteHeader(http.StatusNoContent)
-	return nil
+	return a.endPresence(x, x.r.PathValue("client"), "")
 }
 
 // endPresence ends a client's presence sessions on all nodes, if they are older than the session

@@ -162,9 +162,5 @@ func (a *api) unrevoke(x *exchange, name string) error {
 	if _, known := all[name]; !known {
 		return problem(http.StatusNotFound, "there is no such revocation; GET the revocations")
 	}
-	if err := a.config.Revocations.Set(x.r.Context(), name, time.Time{}); err != nil {
-		return err
-	}
-	x.w.WriteHeader(http.StatusNoContent)
-	return nil
+	return a.config.Revocations.Set(x.r.Context(), name, time.Time{})
 }

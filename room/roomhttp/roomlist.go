@@ -17,12 +17,12 @@ func (a *api) listRooms(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	deleted := x.text("deleted")
-	if deleted != "" && deleted != "true" && deleted != "false" {
-		return problem(http.StatusBadRequest, "deleted must be true or false")
+	deleted, err := x.boolean("deleted")
+	if err != nil {
+		return err
 	}
 	page := apiv1.List[apiv1.Room]{Items: []apiv1.Room{}}
-	o := room.ListOptions{Prefix: x.text("prefix"), After: x.text("after"), Limit: limit + 1, Deleted: deleted == "true"}
+	o := room.ListOptions{Prefix: x.text("prefix"), After: x.text("after"), Limit: limit + 1, Deleted: deleted}
 	for rooms, err := range a.permittedRooms(x, o) {
 		if err != nil {
 			return err

@@ -113,12 +113,10 @@ func (a *api) createRoom(x *exchange) error {
 	if err := x.conditions.ofNewRoom(); err != nil {
 		return err
 	}
-	switch x.text("repair") {
-	case "true":
+	if repair, err := x.boolean("repair"); err != nil {
+		return err
+	} else if repair {
 		x.enableRepair()
-	case "", "false":
-	default:
-		return problem(http.StatusBadRequest, "repair must be true or false")
 	}
 	text, free, err := a.bodies.read(x, a.bodies.maxBytes)
 	defer free()
@@ -185,7 +183,7 @@ func (a *api) deleteRoom(x *exchange) error {
 	}
 	var g room.Guard
 	g.Key, g.Body = x.idempotency([]byte(what))
-	err = a.conditionally(x, func(must *int64) error {
+	return a.conditionally(x, func(must *int64) error {
 		g.If = must
 		switch {
 		case x.erases():
@@ -195,11 +193,6 @@ func (a *api) deleteRoom(x *exchange) error {
 		}
 		return a.config.Host.DeleteGuarded(x.r.Context(), x.room, closedFor, g)
 	})
-	if err != nil {
-		return err
-	}
-	x.w.WriteHeader(http.StatusNoContent)
-	return nil
 }
 
 func (a *api) copyRoom(x *exchange) error {

@@ -188,7 +188,6 @@ func (a *api) endSession(x *exchange) error {
 	if err != nil && !(ban > 0 && errors.Is(err, room.ErrNoSession)) { // the ban may have closed it
 		return err
 	}
-	x.w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 

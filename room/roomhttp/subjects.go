@@ -166,13 +166,11 @@ func (a *api) liftMeasure(x *exchange, ban bool) error {
 // moderate imposes a measure on the subject in the path, or lifts it.
 func (a *api) moderate(x *exchange, m room.Measure, ttl time.Duration) error {
 	m.Subject = x.r.PathValue("subject")
-	if err := a.config.Host.Moderate(x.r.Context(), x.room, m, ttl); errors.Is(err, room.ErrBadMeasure) {
+	err := a.config.Host.Moderate(x.r.Context(), x.room, m, ttl)
+	if errors.Is(err, room.ErrBadMeasure) {
 		return problem(http.StatusBadRequest, "%v", err)
-	} else if err != nil {
-		return err
 	}
-	x.w.WriteHeader(http.StatusNoContent)
-	return nil
+	return err
 }
 
 // checkAgainstGrant refuses a change of the session in the path that its subject's grant would override.

@@ -69,11 +69,8 @@ func (a *api) listVersions(x *exchange) error {
 
 func (a *api) deleteVersion(x *exchange) error {
 	h, err := a.config.Host.History()
-	if err == nil {
-		err = h.DeleteVersion(x.r.Context(), x.room, x.r.PathValue("id"))
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		x.w.WriteHeader(http.StatusNoContent)
-	}
-	return err
+	return h.DeleteVersion(x.r.Context(), x.room, x.r.PathValue("id"))
 }

@@ -46,27 +46,6 @@ func (a *api) webhookOperations() []operation {
 	}
 }
 
-// page sends the requested page of a sorted list. key returns an item's cursor.
-func page[T any](x *exchange, list []T, key func(T) string) error {
-	limit, err := x.limit()
-	if err != nil {
-		return err
-	}
-	after, p := x.text("after"), apiv1.List[T]{Items: []T{}}
-	for _, item := range list {
-		if after != "" && key(item) <= after {
-			continue
-		}
-		if len(p.Items) == limit {
-			next := key(p.Items[limit-1])
-			p.Next = &next
-			break
-		}
-		p.Items = append(p.Items, item)
-	}
-	return x.send(http.StatusOK, p)
-}
-
 func (a *api) listWebhooks(x *exchange) (err error) {
 	var list []webhook.Status
 	if a.config.Webhooks != nil {
@@ -74,7 +53,7 @@ func (a *api) listWebhooks(x *exchange) (err error) {
 			return err
 		}
 	}
-	return page(x, list, func(s webhook.Status) string { return s.ID })
+	return sendPage(x, list, func(s webhook.Status) string { return s.ID })
 }
 
 // desk returns the [webhook.Desk], or an error if no webhooks are configured.
@@ -97,7 +76,7 @@ func (a *api) listFailedWebhooks(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return page(x, list, func(f webhook.Failure) string { return f.ID + " " + f.Endpoint })
+	return sendPage(x, list, func(f webhook.Failure) string { return f.ID + " " + f.Endpoint })
 }
 
 func (a *api) replayWebhooks(x *exchange) error {
@@ -130,9 +109,6 @@ func (a *api) testWebhook(x *exchange) error {
 	}
 	if no, ok := errors.AsType[*webhook.NotTaken](err); ok {
 		return problem(http.StatusBadGateway, "%s; check the endpoint's log", no.Error())
-	}
-	if err == nil {
-		x.w.WriteHeader(http.StatusNoContent)
 	}
 	return err
 }
