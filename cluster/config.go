@@ -13,14 +13,13 @@ import (
 	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/storage"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
 )
-
-const defaultPrefix = "weft:"
 
 // MinRedisConnections is the least that [Config.MaxRedisConnections] can be.
 const MinRedisConnections = redisx.MinConns
@@ -208,7 +207,7 @@ func (c Config) withDefaults() (Config, error) {
 	if err := c.Validate(); err != nil {
 		return c, err
 	}
-	c.Prefix = cmp.Or(c.Prefix, defaultPrefix)
+	c.Prefix = cmp.Or(c.Prefix, schema.DefaultPrefix)
 	c.applyTimeoutSeconds = cmp.Or(c.applyTimeoutSeconds, 30)
 	c.GossipListen = cmp.Or(c.GossipListen, ":7946")
 	c.LeaseTTL = cmp.Or(c.LeaseTTL, 2*time.Second)

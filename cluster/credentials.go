@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/redishealth"
+	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
 // Credentials holds a Redis user and password that may change while a node runs. It is safe for
@@ -40,7 +41,7 @@ func (c *Credentials) Set(user, password string) { c.now.Store(&login{user, pass
 func (c *Credentials) Rotate(ctx context.Context, prefix, user, password string) error {
 	trial := *c.options
 	trial.Username, trial.Password, trial.CredentialsProvider = user, password, nil
-	if err := redishealth.CheckLogin(ctx, &trial, cmp.Or(prefix, defaultPrefix)); err != nil {
+	if err := redishealth.CheckLogin(ctx, &trial, cmp.Or(prefix, schema.DefaultPrefix)); err != nil {
 		return err
 	}
 	c.Set(user, password)

@@ -81,11 +81,7 @@ func (c *conn) enqueue(f protocol.Frame) bool {
 
 // Close sends the queued frames and then the close frame. The connection ends when the peer replies
 // or times out.
-func (c *conn) Close(why protocol.Close) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.closeLocked(why, c.reasonOf(why))
-}
+func (c *conn) Close(why protocol.Close) { c.closeWith(why, c.reasonOf(why)) }
 
 // CloseGently implements [driver.ClosesGently].
 func (c *conn) CloseGently(why protocol.Close) { c.closeGently(why, c.reasonOf(why)) }

@@ -100,6 +100,16 @@ func (h *History) begin(ctx context.Context, room string) (*task, error) {
 	return &task{History: h, room: room}, h.working.Acquire(ctx)
 }
 
+// beginAt reads the room's outline up to a moment, and then begins a task.
+func (h *History) beginAt(ctx context.Context, room string, upto Moment) (*task, Outline, error) {
+	o, err := h.outline(ctx, room, upto)
+	if err != nil {
+		return nil, o, err
+	}
+	t, err := h.begin(ctx, room)
+	return t, o, err
+}
+
 func (t *task) end() {
 	t.grant.Release()
 	t.working.Release()
@@ -117,11 +127,7 @@ func (t *task) reserve(ctx context.Context, copies int) func(bytes int) error {
 // Document returns a room's document as it was, limited to keys if any are given. Where the changes are
 // no longer kept, that is the nearest earlier state.
 func (h *History) Document(ctx context.Context, room string, at Moment, keys ...string) (*Snapshot, error) {
-	o, err := h.outline(ctx, room, at)
-	if err != nil {
-		return nil, err
-	}
-	t, err := h.begin(ctx, room)
+	t, o, err := h.beginAt(ctx, room, at)
 	if err != nil {
 		return nil, err
 	}
@@ -153,11 +159,7 @@ func (h *History) Changes(ctx context.Context, room string, since, until Moment)
 	if since.isTime() != until.isTime() || until.Version != "" { // either may be the later one
 		last = Moment{}
 	}
-	o, err := h.outline(ctx, room, last)
-	if err != nil {
-		return Difference{}, err
-	}
-	t, err := h.begin(ctx, room)
+	t, o, err := h.beginAt(ctx, room, last)
 	if err != nil {
 		return Difference{}, err
 	}

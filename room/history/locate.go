@@ -18,11 +18,7 @@ var ErrNoTimestamp = errors.New("the room never had the timestamp")
 // Locate returns the state that a moment means. That is an earlier one where the changes are no longer
 // kept. It may return [ErrNoTimestamp].
 func (h *History) Locate(ctx context.Context, room string, at Moment) (Point, error) {
-	o, err := h.outline(ctx, room, at)
-	if err != nil {
-		return Point{}, err
-	}
-	t, err := h.begin(ctx, room)
+	t, o, err := h.beginAt(ctx, room, at)
 	if err != nil {
 		return Point{}, err
 	}
@@ -107,11 +103,7 @@ func (h *History) checkSpan(ctx context.Context, room string, s Span) error {
 	if s.From.unit != timestamps && s.To.unit != timestamps || s.From.after(s.To) {
 		return nil
 	}
-	o, err := h.outline(ctx, room, Moment{})
-	if err != nil {
-		return err
-	}
-	t, err := h.begin(ctx, room)
+	t, o, err := h.beginAt(ctx, room, Moment{})
 	if err != nil {
 		return err
 	}

@@ -52,11 +52,7 @@ func (h *History) Restore(ctx context.Context, room string, r Restore) (Restored
 // restoreRequest returns the request for a restore. The task ends before that is sent, since loading the
 // room may need its memory.
 func (h *History) restoreRequest(ctx context.Context, room string, r Restore) (*request.Request, error) {
-	o, err := h.outline(ctx, room, r.At)
-	if err != nil {
-		return nil, err
-	}
-	t, err := h.begin(ctx, room)
+	t, o, err := h.beginAt(ctx, room, r.At)
 	if err != nil {
 		return nil, err
 	}

@@ -34,11 +34,7 @@ func (h *History) SaveVersion(ctx context.Context, room, name string, at Moment)
 	if strings.TrimSpace(name) == "" || !utf8.ValidString(name) || utf8.RuneCountInString(name) > maxName {
 		return Version{}, ErrBadName
 	}
-	o, err := h.outline(ctx, room, at)
-	if err != nil {
-		return Version{}, err
-	}
-	t, err := h.begin(ctx, room)
+	t, o, err := h.beginAt(ctx, room, at)
 	if err != nil {
 		return Version{}, err
 	}

@@ -5,15 +5,14 @@ package rulesfile
 import (
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/internal/text/yamlfile"
 	"github.com/weftsync/weft/room"
 )
@@ -22,7 +21,7 @@ import (
 // the result to Replace of the rules that are in use.
 func Load(path string) (*room.Rules, error) {
 	var loaded *room.Rules
-	text, err := readFile(path)
+	text, err := osfile.ReadLimited(path, maxFile)
 	if err == nil {
 		loaded, err = Parse(text, filepath.Dir(path))
 	}
@@ -136,23 +135,3 @@ func (r *reader) trees(f yamlfile.Field) error {
 
 // maxFile bounds a rules file and a schema, in bytes.
 const maxFile = 8 << 20
-
-// readFile returns an error that completes the sentence "the file …".
-func readFile(path string) ([]byte, error) {
-	var data []byte
-	file, err := os.Open(path)
-	if err == nil {
-		defer func() { _ = file.Close() }() // it was only read
-		data, err = io.ReadAll(io.LimitReader(file, maxFile+1))
-	}
-	if named, ok := errors.AsType[*os.PathError](err); ok {
-		err = named.Err // the caller names the file
-	}
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("cannot be read: %w", err)
-	case len(data) > maxFile:
-		return nil, fmt.Errorf("is larger than %d bytes", maxFile)
-	}
-	return data, nil
-}

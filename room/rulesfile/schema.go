@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weftsync/weft/internal/engine/rules"
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/internal/text/usertext"
 	"github.com/weftsync/weft/internal/text/yamlfile"
 )
@@ -32,7 +33,7 @@ func (r *reader) schema(f yamlfile.Field) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // a pipe could block a reload for ever
 		return errorAt(f.Line, "the schema %q is not a file", path)
 	}
-	data, err := readFile(path)
+	data, err := osfile.ReadLimited(path, maxFile)
 	if err == nil {
 		err = r.addSchemaFile(data)
 	}

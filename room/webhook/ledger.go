@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"math"
 	"os"
 	"slices"
 	"sync"
@@ -158,10 +157,7 @@ func (l *ledger) advance(endpoint string, done int64) error {
 // serve keeps only the accounts of the named endpoints, creating any that are new, and returns
 // their positions.
 func (l *ledger) serve(names []string) (map[string]int64, error) {
-	lowest, some := l.minDone()
-	if !some {
-		lowest = 0
-	}
+	lowest, _ := l.minDone()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	kept, done := map[string]*account{}, map[string]int64{}
@@ -175,16 +171,17 @@ func (l *ledger) serve(names []string) (map[string]int64, error) {
 	return done, l.compactLocked()
 }
 
-// minDone returns the last event that all endpoints are done with. some is false if there are no
-// endpoints.
+// minDone returns the last event that all endpoints are done with. If there are no endpoints, it returns
+// 0 and false.
 func (l *ledger) minDone() (n int64, some bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n = math.MaxInt64
 	for _, a := range l.endpoints {
-		n = min(n, a.Done)
+		if !some || a.Done < n {
+			n, some = a.Done, true
+		}
 	}
-	return n, len(l.endpoints) > 0
+	return n, some
 }
 
 func (l *ledger) parked(endpoint string, s State, n int) (list []Parked, all int) {

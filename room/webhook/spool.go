@@ -100,10 +100,7 @@ func (q *File) eachUndelivered(ctx context.Context, visit func(number int64, e *
 	q.mu.Lock()
 	unwritten := q.unwritten
 	q.mu.Unlock()
-	last, some := q.ledger.minDone()
-	if !some {
-		last = 0
-	}
+	last, _ := q.ledger.minDone()
 	for {
 		events, _, err := q.Read(ctx, cursorOf(last), readBatchSize)
 		if err != nil {
@@ -265,10 +262,7 @@ func (l *ledger) settleAll(last int64) error {
 // adopt records the endpoints of a part, and moves them past those of its events that they are done with. first is the
 // number of its first event. An endpoint that still needs earlier events of the queue gets those of the part again.
 func (l *ledger) adopt(endpoints []spooled, first int64, events []spooled) error {
-	lowest, some := l.minDone()
-	if !some {
-		lowest = 0
-	}
+	lowest, _ := l.minDone()
 	for _, s := range endpoints {
 		e := entry{Endpoint: s.Endpoint, Done: lowest, Parked: s.Parked}
 		if s.Parked == nil {

@@ -3,13 +3,10 @@ package archive
 import (
 	"context"
 	"errors"
-	"slices"
-	"sync"
 
 	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/backup"
-	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/rooms"
 )
 
@@ -31,7 +28,7 @@ func (a *Archive) preview(ctx context.Context, tails *wal.Tails, id string) (vie
 	if !r.Changed {
 		return a, r.Lost, nil
 	}
-	store := a.store.View(&overlay{Backend: a.store.Backend, written: map[string]overlaid{}})
+	store := a.store.Overlay()
 	view = new(*a)
 	view.store = &rooms.Store{Store: store}
 	view.checker = newChecker()
@@ -69,35 +66,3 @@ func (a *Archive) readLog(ctx context.Context) backup.Log {
 		return view.store, lost, nil
 	}}
 }
-
-// overlay keeps the objects of one write in memory, and reads all others from a backend that it never changes. It
-// lists only the backend's objects.
-type overlay struct {
-	Backend
-	mu      sync.Mutex
-	written map[string]overlaid
-}
-
-type overlaid struct {
-	body []byte
-	tag  Tag
-}
-
-func (o *overlay) Get(ctx context.Context, key string, maxBytes int64) ([]byte, Tag, error) {
-	o.mu.Lock()
-	object, found := o.written[key]
-	o.mu.Unlock()
-	if !found {
-		return o.Backend.Get(ctx, key, maxBytes)
-	}
-	return object.body, object.tag, nil
-}
-
-func (o *overlay) Put(_ context.Context, key string, body []byte, _ Tag) (Tag, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.written[key] = overlaid{slices.Clone(body), Tag(format.RandomName())}
-	return o.written[key].tag, nil
-}
-
-func (*overlay) Delete(context.Context, string) error { return nil }

@@ -36,11 +36,7 @@ import (
 // ID returns the id of the archive that the cluster in a Redis uses. It is empty if there is none, or
 // its rooms were warmed since.
 func ID(ctx context.Context, client redis.Cmdable, k schema.Keys) (string, error) {
-	id, err := client.HGet(ctx, k.Archive(), fieldID).Result()
-	if errors.Is(err, redis.Nil) {
-		err = nil
-	}
-	return id, err
+	return orEmpty(client.HGet(ctx, k.Archive(), fieldID))
 }
 
 // Admit returns an error that wraps [redishealth.ErrUnfit] if a node with this store, which may be nil,

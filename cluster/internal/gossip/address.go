@@ -86,10 +86,8 @@ func splitAddress(s string, fallback uint16) (host string, port uint16, err erro
 		return ip.String(), fallback, nil
 	}
 	host, digits, err := net.SplitHostPort(s)
-	if err != nil {
-		if addr, ok := errors.AsType[*net.AddrError](err); ok && addr.Err == "missing port in address" {
-			host, digits, err = net.SplitHostPort(s + ":" + strconv.Itoa(int(fallback)))
-		}
+	if addr, ok := errors.AsType[*net.AddrError](err); ok && addr.Err == "missing port in address" {
+		host, digits, err = net.SplitHostPort(s + ":" + strconv.Itoa(int(fallback)))
 	}
 	if err != nil {
 		return "", 0, errors.New(reason(err))

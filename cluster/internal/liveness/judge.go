@@ -25,13 +25,8 @@ type Reading struct {
 }
 
 // Running lists the nodes that have had a lease and are not known to be dead. A node that is late with its lease is among them.
-func (j *Judge) Running() (list []string) {
-	for id, p := range j.nodes {
-		if p.everLeased && !p.proved && !p.tombstoned {
-			list = append(list, id)
-		}
-	}
-	return list
+func (j *Judge) Running() []string {
+	return j.notKnownDead(func(p *nodeStatus) bool { return p.everLeased })
 }
 
 // Tombstoned reports whether the reading has a node's tombstone.
@@ -143,19 +138,19 @@ func (j *Judge) deadSince(incarnation string, now time.Time) time.Time {
 }
 
 // Living lists the other nodes that have a lease.
-func (j *Judge) Living() (list []string) {
-	for id, p := range j.nodes {
-		if p.known && p.missing.IsZero() && !p.proved && !p.tombstoned {
-			list = append(list, id)
-		}
-	}
-	return list
+func (j *Judge) Living() []string {
+	return j.notKnownDead(func(p *nodeStatus) bool { return p.known && p.missing.IsZero() })
 }
 
 // Expired lists the nodes that have had a lease and lost it, but are not known to be dead.
-func (j *Judge) Expired() (list []string) {
+func (j *Judge) Expired() []string {
+	return j.notKnownDead(func(p *nodeStatus) bool { return p.everLeased && p.expired })
+}
+
+// notKnownDead lists the nodes that match and are not known to be dead.
+func (j *Judge) notKnownDead(matches func(*nodeStatus) bool) (list []string) {
 	for id, p := range j.nodes {
-		if p.everLeased && p.expired && !p.proved && !p.tombstoned {
+		if matches(p) && !p.proved && !p.tombstoned {
 			list = append(list, id)
 		}
 	}

@@ -3,7 +3,6 @@ package redishealth
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"math"
 	"slices"
@@ -147,7 +146,7 @@ func (h *Headroom) pollAll(ctx context.Context) {
 func (h *Headroom) poll(ctx context.Context, c *redis.Client, s *Server) {
 	spent, measured := s.spent.Load(), s.measured.Swap(nil)
 	text, err := c.Info(ctx, "memory").Result()
-	if reply := redis.Error(nil); err != nil && !errors.As(err, &reply) {
+	if isUnanswered(err) {
 		return
 	}
 	info := redisx.ParseInfo(text)

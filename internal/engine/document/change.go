@@ -90,3 +90,9 @@ func (c *Change) Replaced() (created, deleted int) {
 	}
 	return len(c.Flips), 0
 }
+
+// MemoryOfChange estimates the bytes that a change occupies.
+func MemoryOfChange(c *Change) int64 {
+	const structBytes = 144
+	return int64(structBytes + len(c.Client) + len(c.Subject) + len(c.User) + len(c.Flips) + len(c.Patches))
+}

@@ -7,9 +7,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
+
+	"github.com/weftsync/weft/internal/text/shorttext"
 )
 
 // Kind is what an event is about.
@@ -115,9 +116,7 @@ func (j *Journal) Note(e Entry) {
 	now := time.Now()
 	e.Count = max(e.Count, 1)
 	for _, text := range []*string{&e.Subject, &e.Author, &e.Component} {
-		if len(*text) > maxSubject {
-			*text = strings.ToValidUTF8((*text)[:maxSubject], "") + "…"
-		}
+		*text = shorttext.Truncate(*text, maxSubject)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -4,6 +4,8 @@ package osfile
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"runtime"
 )
@@ -39,4 +41,33 @@ func SyncFolder(open func(string) (*os.File, error), dir string) error {
 // Remove removes a file in a root. Like [Rename], it waits for readers on Windows.
 func Remove(root *os.Root, name string) error {
 	return WhenFree(func() error { return remove(root, name) })
+}
+
+// ReadLimited reads a file of at most limit bytes. Its error continues a sentence that names the file.
+func ReadLimited(path string, limit int64) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, unreadable(err)
+	}
+	defer func() { _ = file.Close() }() // it was only read
+	return ReadAllLimited(file, limit)
+}
+
+// ReadAllLimited is [ReadLimited] for a file that is open.
+func ReadAllLimited(file io.Reader, limit int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(file, limit+1))
+	switch {
+	case err != nil:
+		return nil, unreadable(err)
+	case int64(len(data)) > limit:
+		return nil, fmt.Errorf("is larger than %d bytes", limit)
+	}
+	return data, nil
+}
+
+func unreadable(err error) error {
+	if named, ok := errors.AsType[*os.PathError](err); ok {
+		err = named.Err // the caller names the file
+	}
+	return fmt.Errorf("cannot be read: %w", err)
 }

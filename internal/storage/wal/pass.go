@@ -107,16 +107,10 @@ func (p *pass) keep(c document.Change) {
 		c.State = nil
 	}
 	p.changes = append(p.changes, c)
-	p.freeBytes -= memoryOf(&c)
+	p.freeBytes -= document.MemoryOfChange(&c)
 	for p.freeBytes < 0 && len(p.changes) > 1 {
-		p.freeBytes += memoryOf(&p.changes[0])
+		p.freeBytes += document.MemoryOfChange(&p.changes[0])
 		p.changes[0] = document.Change{}
 		p.changes = p.changes[1:]
 	}
-}
-
-// memoryOf estimates the bytes that a change occupies.
-func memoryOf(c *document.Change) int64 {
-	const structBytes = 144
-	return int64(structBytes + len(c.Client) + len(c.Subject) + len(c.User) + len(c.Flips) + len(c.Patches))
 }

@@ -22,14 +22,9 @@ type Changes struct {
 	bytes int64
 }
 
-func weight(c *document.Change) int64 {
-	const itself = 144
-	return int64(itself + len(c.Client) + len(c.Subject) + len(c.User) + len(c.Flips) + len(c.Patches))
-}
-
 // Add keeps a change. An erasure drops all before it.
 func (b *Changes) Add(c document.Change) {
-	w := weight(&c)
+	w := document.MemoryOfChange(&c)
 	full := b.bytes+w > maxRoomBytes || b.Node.Load()+w > b.share(2, maxNodeBytes)
 	if full || c.Kind == document.ChangeErase {
 		b.Clear()
@@ -83,7 +78,7 @@ func (b *Changes) Clear() { b.drop(len(b.list)) }
 
 func (b *Changes) drop(n int) {
 	for i := range n {
-		w := weight(&b.list[i])
+		w := document.MemoryOfChange(&b.list[i])
 		b.bytes -= w
 		b.Node.Add(-w)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/internal/storage"
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/internal/storage/wal"
 	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/internal/text/usertext"
@@ -26,9 +27,9 @@ func readInput(name string) (text []byte, err error) {
 	case "":
 		return nil, settings.Invalid("file", "is required: --file FILE, or --file - for standard input")
 	case "-":
-		text, err = settings.ReadAll(os.Stdin, maxInput)
+		text, err = osfile.ReadAllLimited(os.Stdin, maxInput)
 	default:
-		text, err = settings.ReadBytes(name, maxInput)
+		text, err = osfile.ReadLimited(name, maxInput)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", inputName(name), err)

@@ -1,14 +1,12 @@
 package settings
 
 import (
-	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/internal/text/shorttext"
 	"github.com/weftsync/weft/internal/text/usertext"
 	"github.com/weftsync/weft/internal/text/yamlfile"
@@ -31,7 +29,7 @@ const maxConfigFile = 1 << 20
 // readFile reads a YAML config file: a mapping from flag names to values in flag syntax. A list may
 // also be a YAML list. The errors complete the sentence "the file …".
 func readFile(path string, known Table) (map[string]fileValue, []error) {
-	text, err := ReadBytes(path, maxConfigFile)
+	text, err := osfile.ReadLimited(path, maxConfigFile)
 	if err != nil {
 		return nil, []error{err}
 	}
@@ -97,7 +95,7 @@ func (s *Setting) fileText(value *yaml.Node) (text string, ok bool) {
 // ReadFile reads and decodes a text file of at most limit bytes. Its errors complete the sentence
 // "the file …", as do those of the functions below.
 func ReadFile(path string, limit int64) ([]byte, error) {
-	data, err := ReadBytes(path, limit)
+	data, err := osfile.ReadLimited(path, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -110,35 +108,4 @@ func decode(data []byte) ([]byte, error) {
 		return nil, fmt.Errorf("cannot be read: %w", err)
 	}
 	return text, nil
-}
-
-// ReadBytes reads a file of at most limit bytes, for a caller that decodes it.
-func ReadBytes(path string, limit int64) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("cannot be read: %w", rootCause(err))
-	}
-	defer func() { _ = file.Close() }() // it was only read
-	return ReadAll(file, limit)
-}
-
-// ReadAll is [ReadBytes] for a file that is open.
-func ReadAll(file io.Reader, limit int64) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(file, limit+1))
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("cannot be read: %w", rootCause(err))
-	case int64(len(data)) > limit:
-		return nil, fmt.Errorf("is larger than %d bytes", limit)
-	}
-	return data, nil
-}
-
-// rootCause returns the innermost error, such as `open x: no such file or directory` without `open
-// x`, for messages that already name x.
-func rootCause(err error) error {
-	for next := errors.Unwrap(err); next != nil; next = errors.Unwrap(err) {
-		err = next
-	}
-	return err
 }

@@ -6,6 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/internal/text/yamlfile"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/rulesfile"
@@ -50,7 +51,7 @@ func (o *Server) ReadRulesSchema(content []byte) (schema []byte) {
 			path = filepath.Join(filepath.Dir(o.files.rules), path)
 		}
 		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
-			schema, _ = ReadBytes(path, maximum)
+			schema, _ = osfile.ReadLimited(path, maximum)
 		}
 	}
 	return schema

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weftsync/weft/authz/apikeys"
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/storage/osfile"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
 )
@@ -44,7 +45,7 @@ func (f *File) Read() ([]byte, error) {
 	if f.Setting == nil { // no rules of a setting apply
 		return ReadFile(f.Path, maxSecretFile)
 	}
-	content, err := ReadBytes(f.Path, maxSecretFile)
+	content, err := osfile.ReadLimited(f.Path, maxSecretFile)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -303,3 +305,39 @@ func (st *Store) tryConditionalWrites(ctx context.Context) error {
 	}
 	return cmp.Or(err, st.Remove(ctx, []string{key}))
 }
+
+// Overlay returns a view whose writes stay in memory, where its reads find them. It deletes nothing, and lists only
+// what is stored.
+func (st *Store) Overlay() *Store {
+	return st.View(&overlay{Backend: st.Backend, written: map[string]overlaid{}})
+}
+
+type overlay struct {
+	Backend
+	mu      sync.Mutex
+	written map[string]overlaid
+}
+
+type overlaid struct {
+	body []byte
+	tag  format.Tag
+}
+
+func (o *overlay) Get(ctx context.Context, key string, limit int64) ([]byte, format.Tag, error) {
+	o.mu.Lock()
+	object, found := o.written[key]
+	o.mu.Unlock()
+	if !found {
+		return o.Backend.Get(ctx, key, limit)
+	}
+	return object.body, object.tag, nil
+}
+
+func (o *overlay) Put(_ context.Context, key string, body []byte, _ format.Tag) (format.Tag, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.written[key] = overlaid{slices.Clone(body), format.Tag(format.RandomName())}
+	return o.written[key].tag, nil
+}
+
+func (*overlay) Delete(context.Context, string) error { return nil }

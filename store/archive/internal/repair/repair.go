@@ -226,35 +226,7 @@ func (o Options) view(st *rooms.Store) *rooms.Store {
 	if !o.DryRun {
 		return st
 	}
-	view := st.View(&dryRunBackend{Backend: st.Backend, written: map[string][]byte{}})
+	view := st.Overlay()
 	view.Log = slog.New(slog.DiscardHandler)
 	return &rooms.Store{Store: view}
 }
-
-// dryRunBackend keeps writes in memory and ignores deletions. Get sees those writes, but List does not.
-type dryRunBackend struct {
-	objects.Backend
-	mu      sync.Mutex
-	written map[string][]byte
-}
-
-const dryRunTag format.Tag = "rehearsed"
-
-func (r *dryRunBackend) Get(ctx context.Context, key string, limit int64) ([]byte, format.Tag, error) {
-	r.mu.Lock()
-	body, has := r.written[key]
-	r.mu.Unlock()
-	if has {
-		return body, dryRunTag, nil
-	}
-	return r.Backend.Get(ctx, key, limit)
-}
-
-func (r *dryRunBackend) Put(_ context.Context, key string, body []byte, _ format.Tag) (format.Tag, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.written[key] = body
-	return dryRunTag, nil
-}
-
-func (*dryRunBackend) Delete(context.Context, string) error { return nil }
