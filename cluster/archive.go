@@ -246,7 +246,7 @@ var errNoArchive = fmt.Errorf("this node has no archive: %w", errors.ErrUnsuppor
 // Call it with after = "", and then with each next, until that is empty. Nodes without the archive
 // can then join. It returns [room.ErrNoSpace] if Redis is too small.
 func (n *Node) Warm(ctx context.Context, after string) (rooms int, next string, err error) {
-	const page, maxConcurrent = 100, 8
+	const listLimit, maxConcurrent = 100, 8
 	i := n.current.Load()
 	if i.archiver == nil {
 		return 0, "", errNoArchive
@@ -256,7 +256,7 @@ func (n *Node) Warm(ctx context.Context, after string) (rooms int, next string, 
 			return 0, "", err
 		}
 	}
-	ids, err := n.config.archive.IDs(ctx, room.ListOptions{After: after, Limit: page})
+	ids, err := n.config.archive.IDs(ctx, room.ListOptions{After: after, Limit: listLimit})
 	if err != nil {
 		return 0, "", archiveUnreadError(err)
 	}
@@ -276,8 +276,8 @@ func (n *Node) Warm(ctx context.Context, after string) (rooms int, next string, 
 	if err := g.Wait(); err != nil {
 		return 0, "", err
 	}
-	if len(ids) == page {
-		return page, ids[page-1], nil
+	if len(ids) == listLimit {
+		return listLimit, ids[listLimit-1], nil
 	}
 	return len(ids), "", i.archiver.AllWarm(ctx)
 }

@@ -59,10 +59,10 @@ func (n *Node) reconcileArchive(ctx context.Context, onWait func(error)) error {
 
 // mergeAll merges the archived copy of each room in Redis into that room.
 func (n *Node) mergeAll(ctx context.Context, from archiver.Lease) error {
-	const page, maxConcurrent = 100, 8
+	const listLimit, maxConcurrent = 100, 8
 	i := n.current.Load()
-	for all := newRoomIDs(i, "", "", page); ; {
-		ids, err := all.next(ctx, page)
+	for all := newRoomIDs(i, "", "", listLimit); ; {
+		ids, err := all.next(ctx, listLimit)
 		if err != nil || len(ids) == 0 {
 			return err
 		}

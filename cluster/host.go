@@ -245,7 +245,7 @@ const flushTimeout = 30 * time.Second
 
 // List implements [room.Host].
 func (n *Node) List(ctx context.Context, o room.ListOptions) (rooms []room.Info, more bool, err error) {
-	limit := driver.PageSize(o.Limit)
+	limit := driver.ListLimit(o.Limit)
 	for {
 		some, err := n.roomIDs(ctx, room.ListOptions{Prefix: o.Prefix, After: o.After, Limit: limit + 1})
 		if err != nil {

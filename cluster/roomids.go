@@ -13,7 +13,7 @@ import (
 
 // ExportIDs implements [room.Host].
 func (n *Node) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
-	limit := driver.PageSize(o.Limit)
+	limit := driver.ListLimit(o.Limit)
 	ids, err = n.roomIDs(ctx, room.ListOptions{Prefix: o.Prefix, After: o.After, Limit: limit + 1})
 	return ids[:min(len(ids), limit)], len(ids) > limit, err
 }
@@ -21,7 +21,7 @@ func (n *Node) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string,
 // ExportIDsInRedis is [Node.ExportIDs] without the rooms that are only in [Config.Storage]. It works
 // while that is unreachable or lost.
 func (n *Node) ExportIDsInRedis(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
-	limit := driver.PageSize(o.Limit)
+	limit := driver.ListLimit(o.Limit)
 	ids, err = newRoomIDs(n.current.Load(), o.Prefix, o.After, limit+1).next(ctx, limit+1)
 	return ids[:min(len(ids), limit)], len(ids) > limit, err
 }

@@ -16,7 +16,7 @@ type callbacks struct {
 
 	mu       sync.Mutex
 	running  bool
-	nextWait time.Time // callers have used up their wait budget until then
+	nextWait time.Time // callers have waited their share until then
 }
 
 const (

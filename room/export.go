@@ -8,7 +8,7 @@ import (
 
 // ExportIDs implements [Host].
 func (m *Manager) ExportIDs(ctx context.Context, o ListOptions) (ids []string, more bool, err error) {
-	limit := driver.PageSize(o.Limit)
+	limit := driver.ListLimit(o.Limit)
 	ids, _, more, err = m.candidates(ctx, o.Prefix, o.After, limit+1)
 	return ids[:min(len(ids), limit)], more, err
 }

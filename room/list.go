@@ -31,7 +31,7 @@ type Stored = storage.Stored
 // List implements [Host]. A room that is not in memory is read from storage but not kept loaded.
 // Later calls reread it only if it has been saved since.
 func (m *Manager) List(ctx context.Context, o ListOptions) (rooms []Info, more bool, err error) {
-	o.Limit = driver.PageSize(o.Limit)
+	o.Limit = driver.ListLimit(o.Limit)
 	after := o.After
 	for {
 		ids, changed, full, err := m.candidates(ctx, o.Prefix, after, o.Limit+1)

@@ -16,7 +16,6 @@ import (
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/internal/memory/budget"
 	"github.com/weftsync/weft/internal/wire"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -181,7 +180,7 @@ func NewServer(c Config) (*Server, error) {
 		return nil, host.Unfit
 	}
 	if c.env = cmp.Or(c.env, host.Env); c.env == nil {
-		c.env = driver.NewEnv("", budget.New(budget.ProcessLimit(0)))
+		c.env = driver.EnvOf(driver.Given{}, "")
 	}
 	s := &Server{config: c.withDefaults(), began: time.Now(), conns: map[*conn]struct{}{}, idle: make(chan struct{})}
 	s.externalConns, s.awaited = map[*externalConn]struct{}{}, map[*conn]chan struct{}{}

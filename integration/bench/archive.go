@@ -31,7 +31,7 @@ func archiveFlags(flags *flag.FlagSet, o *options) func() error {
 	flags.DurationVar(&o.interval, "interval", 10*time.Second, "the nodes' --archive-interval")
 	flags.DurationVar(&o.duration, "duration", 20*time.Second, "how long the edits are measured; best a multiple of the interval")
 	return func() error {
-		return errors.Join(atLeast("rounds", o.rounds, 1), atLeast("boards", o.boards, 1), atLeast("rooms", o.rooms, pageSize),
+		return errors.Join(atLeast("rounds", o.rounds, 1), atLeast("boards", o.boards, 1), atLeast("rooms", o.rooms, listLimit),
 			atLeast("delay", o.delay, time.Nanosecond), atLeast("interval", o.interval, time.Second), atLeast("duration", o.duration, o.interval))
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 const (
 	smallRoom      = `{"timestamp":1,"state":{"a/block":{"_exists":true,"position":[60,60],"size":[200,200]}}}`
-	pageSize       = 100
+	listLimit      = 100
 	archiveSamples = 9
 )
 
@@ -64,13 +64,13 @@ func measureSmallRooms(c *archiveCluster) (figures []figure) {
 		var times []time.Duration
 		c.bucket.record(c.delay)
 		for n := range archiveSamples {
-			times = append(times, c.timeListPage(n, n*(rooms-pageSize)/archiveSamples))
+			times = append(times, c.timeListPage(n, n*(rooms-listLimit)/archiveSamples))
 		}
 		requests := float64(len(c.bucket.record(0))) / archiveSamples
 		const same = "the same for both sizes"
 		figures = append(figures,
 			figure{fmt.Sprintf("Redis memory with %d unused small rooms", rooms), same, "%.2f MB", used},
-			figure{fmt.Sprintf("a page of %d in the list, p50 (%d rooms)", pageSize, rooms), same, "%.1f ms", millis(percentile(times, 50))},
+			figure{fmt.Sprintf("a page of %d in the list, p50 (%d rooms)", listLimit, rooms), same, "%.1f ms", millis(percentile(times, 50))},
 			figure{fmt.Sprintf("archive requests for that page (%d rooms)", rooms), same, "%.0f", requests})
 	}
 	return figures
@@ -100,7 +100,7 @@ func (c *archiveCluster) redisMegabytes() float64 {
 
 // timeListPage times the page that begins with a given room.
 func (c *archiveCluster) timeListPage(node, first int) time.Duration {
-	path := fmt.Sprintf("/v1/rooms?limit=%d", pageSize)
+	path := fmt.Sprintf("/v1/rooms?limit=%d", listLimit)
 	if first > 0 {
 		path += "&after=" + roomName(first-1)
 	}
@@ -109,8 +109,8 @@ func (c *archiveCluster) timeListPage(node, first int) time.Duration {
 	took := time.Since(began)
 	var page struct{ Items []struct{ ID string } }
 	c.check(json.Unmarshal(text, &page))
-	if len(page.Items) != pageSize || page.Items[0].ID != roomName(first) {
-		c.failf("GET %s: %d rooms, want %d from %s", path, len(page.Items), pageSize, roomName(first))
+	if len(page.Items) != listLimit || page.Items[0].ID != roomName(first) {
+		c.failf("GET %s: %d rooms, want %d from %s", path, len(page.Items), listLimit, roomName(first))
 	}
 	return took
 }

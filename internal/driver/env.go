@@ -62,5 +62,7 @@ func EnvOf(g Given, node string) *Env {
 	if g.env != nil {
 		return g.env
 	}
-	return NewEnv(node, budget.New(budget.ProcessLimit(0)))
+	env := NewEnv(node, budget.New(budget.ProcessLimit(0)))
+	env.Spelling = setting.OfBuildingBlocks
+	return env
 }

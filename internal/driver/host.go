@@ -241,8 +241,8 @@ func (h Host) Export(ctx context.Context, room string) (*document.Snapshot, erro
 
 // The rest is about the arguments of methods that the drivers carry out in different ways.
 
-// PageSize returns the number of rooms that the Limit of a room.ListOptions stands for.
-func PageSize(limit int) int { return cmp.Or(max(0, limit), 100) }
+// ListLimit returns the number of rooms that the Limit of a room.ListOptions stands for.
+func ListLimit(limit int) int { return cmp.Or(max(0, limit), 100) }
 
 // PermissionChange returns the change to a grant that sets a permission. In a change, an empty
 // field keeps its value.

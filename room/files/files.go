@@ -305,7 +305,7 @@ func (s *Service) List(ctx context.Context, room, after string, limit int) (list
 		return nil, "", err
 	}
 	ids = slices.DeleteFunc(ids, func(id string) bool { return id <= after })
-	if n := driver.PageSize(limit); len(ids) > n {
+	if n := driver.ListLimit(limit); len(ids) > n {
 		ids = ids[:n]
 		next = ids[n-1]
 	}
@@ -320,7 +320,7 @@ func (s *Service) Rooms(ctx context.Context, after string, limit int) (rooms []s
 			return nil, "", err
 		}
 		rooms = append(rooms, r.ID)
-		if len(rooms) == driver.PageSize(limit) {
+		if len(rooms) == driver.ListLimit(limit) {
 			return rooms, r.Cursor(), nil
 		}
 	}

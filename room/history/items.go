@@ -55,8 +55,8 @@ type Page struct {
 // ErrBadCursor means that [Query.After] is not the Next of a page.
 var ErrBadCursor = errors.New("this is not the place where a page of history has ended")
 
-// A page ends once it has an item and pageBytes were read for it, and after searchBytes even without one.
-const pageBytes, searchBytes = 1 << 20, 64 << 20
+// A listing ends once it has an item and listingBytes were read for it, and after searchBytes even without one.
+const listingBytes, searchBytes = 1 << 20, 64 << 20
 
 // cursor is where a page begins. Both fields are numbers of changes.
 type cursor struct {
@@ -78,49 +78,49 @@ func (h *History) List(ctx context.Context, room string, q Query) (Page, error) 
 	if err == nil {
 		q.Span, err = o.resolve(q.Span)
 	}
-	page := Page{Oldest: o.Oldest, Latest: o.Latest}
+	listing := Page{Oldest: o.Oldest, Latest: o.Latest}
 	if err != nil || o.unstored {
-		return page, err
+		return listing, err
 	}
 	t, err := h.begin(ctx, room)
 	if err != nil {
-		return page, err
+		return listing, err
 	}
 	defer t.end()
 	limit, read := cmp.Or(max(0, q.Limit), 100), 0
 	entities := entityCounter{task: t, outline: o}
 	for s, err := range h.record.Stretches(cost.Reading(ctx, 0), room, Scan{Span: q.Span, Before: at.before}) {
 		if err != nil {
-			return page, wrapUnread(err)
+			return listing, wrapUnread(err)
 		}
 		last := s.First + int64(len(s.Changes)) - 1
-		if read >= searchBytes || read >= pageBytes && page.Items != nil {
-			page.Next = cursor{at.upto, last + 1}.String()
+		if read >= searchBytes || read >= listingBytes && listing.Items != nil {
+			listing.Next = cursor{at.upto, last + 1}.String()
 			break
 		}
 		at.upto, read = cmp.Or(at.upto, last), read+s.Bytes
 		s.Changes = s.Changes[:max(0, min(last, at.upto)-s.First+1)]
 		if err := affordTouched(ctx, s); err != nil {
-			return page, err
+			return listing, err
 		}
 		steps, err := q.steps(s)
 		if err != nil {
-			return page, wrapUnread(err)
+			return listing, wrapUnread(err)
 		}
 		bursts := slices.DeleteFunc(q.bursts(steps), func(b *burst) bool { return at.before != 0 && b.last >= at.before })
 		if bursts, err = t.withKey(ctx, o, bursts, q.Key); err != nil {
-			return page, err
+			return listing, err
 		}
 		entities.count(ctx, steps, bursts)
 		for _, b := range bursts {
-			if len(page.Items) == limit {
-				page.Next = cursor{at.upto, b.last + 1}.String()
-				return page, nil
+			if len(listing.Items) == limit {
+				listing.Next = cursor{at.upto, b.last + 1}.String()
+				return listing, nil
 			}
-			page.Items = append(page.Items, b.counted())
+			listing.Items = append(listing.Items, b.counted())
 		}
 	}
-	return page, nil
+	return listing, nil
 }
 
 func (c cursor) String() string { return fmt.Sprintf("%d.%d", c.upto, c.before) }

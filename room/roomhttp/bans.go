@@ -21,7 +21,7 @@ func (a *api) banOperations() []operation {
 		{
 			method: "GET", path: "/v1/rooms/{room}/bans", id: "listBans", scope: Sessions,
 			summary: "Lists the clients banned from a room.",
-			params:  []*huma.Param{query("after", "string", "Only clients after this one: `next` from the previous page."), pageLimit},
+			params:  []*huma.Param{query("after", "string", "Only clients after this one: `next` from the previous page."), limitParam},
 			status:  http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.Ban]{}),
 			do: a.listBans,
 		},
@@ -105,7 +105,7 @@ func (a *api) listBans(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return sendPage(x, list, func(b apiv1.Ban) string { return b.ClientID })
+	return sendListing(x, list, func(b apiv1.Ban) string { return b.ClientID })
 }
 
 func (a *api) getBan(x *exchange) error {

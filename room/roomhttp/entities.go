@@ -34,7 +34,7 @@ func (a *api) entityOperations() []operation {
 				listQuery("component", "Only entities that have all of these components. Repeat the parameter, or use commas."),
 				query("text", "string", "Only entities with this text in a field, in upper or lower case. Of HTML, only the visible text counts."),
 				listQuery("in", "The components or fields in which to look for `text`. Default: all, except those that the schema shows to hold no prose."),
-				fields, pageLimit, query("after", "string", "The `next` of the previous page."),
+				fields, limitParam, query("after", "string", "The `next` of the previous page."),
 			}, atParams),
 			status: http.StatusOK, responseBody: asJSON(entityList{}), errors: historyErrors,
 			do: a.listEntities,

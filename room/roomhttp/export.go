@@ -21,7 +21,7 @@ func (a *api) exportOperations() []operation {
 			method: "GET", path: "/v1/export", id: "listExport", scope: RoomsRead,
 			summary: "Lists what a backup must read: the ids of all rooms, including those that were deleted or cannot be read.",
 			params: []*huma.Param{
-				prefixParam, query("after", "string", "Only rooms after this one: `next` from the previous page."), pageLimit,
+				prefixParam, query("after", "string", "Only rooms after this one: `next` from the previous page."), limitParam,
 				query("only", "string", "`redis` leaves out the rooms that are only in a cluster's archive, and works while that is lost."),
 			},
 			status: http.StatusOK, responseBody: asJSON(apiv1.Export{}), errors: []int{http.StatusNotImplemented},
@@ -46,29 +46,29 @@ func (a *api) listExport(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	page, o := apiv1.Export{Items: []string{}}, room.ListOptions{After: x.text("after"), Limit: limit + 1}
+	listing, o := apiv1.Export{Items: []string{}}, room.ListOptions{After: x.text("after"), Limit: limit + 1}
 	if o.After == "" {
-		if err := a.besideRooms(x, &page); err != nil {
+		if err := a.besideRooms(x, &listing); err != nil {
 			return err
 		}
 	}
 	for _, o.Prefix = range x.prefixes(x.text("prefix")) {
-		for more := true; more && len(page.Items) <= limit; {
+		for more := true; more && len(listing.Items) <= limit; {
 			var ids []string
 			if ids, more, err = list(x.r.Context(), o); err != nil {
 				return a.archiveUnread(err, "the archive cannot be read")
 			}
 			for _, o.After = range ids {
 				if x.caller.May(RoomsRead, o.After) {
-					page.Items = append(page.Items, o.After)
+					listing.Items = append(listing.Items, o.After)
 				}
 			}
 		}
 	}
-	if len(page.Items) > limit {
-		page.Items, page.Next = page.Items[:limit], &page.Items[limit-1]
+	if len(listing.Items) > limit {
+		listing.Items, listing.Next = listing.Items[:limit], &listing.Items[limit-1]
 	}
-	return x.send(http.StatusOK, page)
+	return x.send(http.StatusOK, listing)
 }
 
 // exportList returns the host's list of all rooms, or of those in Redis.
@@ -86,19 +86,19 @@ func (a *api) exportList(only string) (func(context.Context, room.ListOptions) (
 
 // besideRooms tells a backup about what is not in any room. That does not concern a caller that has,
 // or asks for, only some of the rooms.
-func (a *api) besideRooms(x *exchange, page *apiv1.Export) (err error) {
+func (a *api) besideRooms(x *exchange, listing *apiv1.Export) (err error) {
 	if !slices.Equal(x.prefixes(x.text("prefix")), []string{""}) {
 		return nil
 	}
 	if a.driven.Single != nil {
-		if page.Unlisted, err = a.driven.Single.Unlisted(x.r.Context()); err != nil {
+		if listing.Unlisted, err = a.driven.Single.Unlisted(x.r.Context()); err != nil {
 			return err
 		}
-		page.Unlisted = slices.DeleteFunc(page.Unlisted, func(name string) bool { return !x.caller.May(RoomsRead, name) })
+		listing.Unlisted = slices.DeleteFunc(listing.Unlisted, func(name string) bool { return !x.caller.May(RoomsRead, name) })
 	}
 	if a.config.Revocations != nil {
 		all, err := a.config.Revocations.All(x.r.Context())
-		page.Revoked = len(all) > 0 || err != nil // the backup meets the error when it reads them
+		listing.Revoked = len(all) > 0 || err != nil // the backup meets the error when it reads them
 	}
 	return nil
 }

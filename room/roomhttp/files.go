@@ -20,12 +20,12 @@ import (
 func (a *api) fileOperations() []operation {
 	const one = "/v1/rooms/{room}/files/{id}"
 	content := types{"application/octet-stream": rawBytes("")}
-	page := []*huma.Param{query("after", "string", "`next` from the previous page."), pageLimit}
+	listParams := []*huma.Param{query("after", "string", "`next` from the previous page."), limitParam}
 	list := []operation{
 		{
 			method: "GET", path: "/v1/rooms/{room}/files", id: "listFiles", scope: RoomsRead,
 			summary: "Lists a room's files, sorted bytewise by id.",
-			params:  page, status: http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.File]{}),
+			params:  listParams, status: http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.File]{}),
 			do: a.listFiles,
 		},
 		{
@@ -69,7 +69,7 @@ func (a *api) fileOperations() []operation {
 		method: "GET", path: "/v1/files", id: "listRoomsWithFiles", scope: RoomsRead,
 		summary: "Lists the ids of the rooms that have files, in no useful order. A page may be short before the last. " +
 			"It also answers while files are off, so that a backup does not overlook them.",
-		params: append(page, prefixParam), status: http.StatusOK, responseBody: asJSON(apiv1.List[string]{}),
+		params: append(listParams, prefixParam), status: http.StatusOK, responseBody: asJSON(apiv1.List[string]{}),
 		do: a.listRoomsWithFiles,
 	})
 }
@@ -93,7 +93,7 @@ func shownFiles(list []files.Info) []apiv1.File {
 	return shown
 }
 
-// sendListed sends a page of a list, which is the last if next is empty.
+// sendListed sends a part of a list, which is the last if next is empty.
 func sendListed[T any](x *exchange, items []T, next string) error {
 	return x.send(http.StatusOK, apiv1.List[T]{Items: items, Next: unlessEmpty(next)})
 }
@@ -113,7 +113,7 @@ func (a *api) listFiles(x *exchange) error {
 var roomsCursor = regexp.MustCompile(`^([0-9a-f]{64}/\d{1,19})?$`)
 
 func (a *api) listRoomsWithFiles(x *exchange) error {
-	const maxPageLength = 50 // each room takes three requests to the storage
+	const maxListed = 50 // each room takes three requests to the storage
 	limit, err := x.limit()
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (a *api) listRoomsWithFiles(x *exchange) error {
 	if a.files == nil {
 		return sendListed(x, allowed, "")
 	}
-	rooms, next, err := a.files.Rooms(x.r.Context(), x.text("after"), min(limit, maxPageLength))
+	rooms, next, err := a.files.Rooms(x.r.Context(), x.text("after"), min(limit, maxListed))
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ func (a *api) historyOperations() []operation {
 				query("clientId", "string", "Only changes by this client."),
 				query("key", "string", "Only items that touched the component with this key, or the entity with this id."),
 				query("after", "string", "`next` from the previous page. The other parameters must stay the same."),
-				pageLimit,
+				limitParam,
 			},
 			status: http.StatusOK, responseBody: asJSON(apiv1.History{}), errors: historyErrors,
 			do: a.listHistory,
@@ -88,16 +88,16 @@ func (a *api) listHistory(x *exchange) (err error) {
 	if err != nil {
 		return err
 	}
-	page, free, err := readWithinBudget(a, x, func() (history.Page, error) { return h.List(x.r.Context(), x.room, q) }, pageSize)
+	listing, free, err := readWithinBudget(a, x, func() (history.Page, error) { return h.List(x.r.Context(), x.room, q) }, listingSize)
 	defer free()
 	if err != nil {
 		return err
 	}
-	shown := apiv1.History{Items: []apiv1.HistoryItem{}, Next: unlessEmpty(page.Next), Oldest: apiv1.Point(page.Oldest), Latest: apiv1.Point(page.Latest)}
-	if len(page.Items) == 0 && page.Next == "" {
+	shown := apiv1.History{Items: []apiv1.HistoryItem{}, Next: unlessEmpty(listing.Next), Oldest: apiv1.Point(listing.Oldest), Latest: apiv1.Point(listing.Latest)}
+	if len(listing.Items) == 0 && listing.Next == "" {
 		shown.Unmatched = x.unmatched(h, q)
 	}
-	for _, i := range page.Items {
+	for _, i := range listing.Items {
 		shown.Items = append(shown.Items, apiv1.HistoryItem{
 			Kind: i.Kind, From: i.From, To: i.To, StartedAt: i.StartedAt, EndedAt: i.EndedAt,
 			ClientID: i.Client, Subject: unlessEmpty(i.Subject), OnBehalfOf: unlessEmpty(i.OnBehalfOf), Created: i.Created, Changed: i.Changed, Deleted: i.Deleted,
@@ -107,8 +107,8 @@ func (a *api) listHistory(x *exchange) (err error) {
 	return x.send(http.StatusOK, shown)
 }
 
-// pageSize is roughly the size of a page as JSON.
-func pageSize(p history.Page) (n int) {
+// listingSize is roughly the size of a listing as JSON.
+func listingSize(p history.Page) (n int) {
 	for _, i := range p.Items {
 		n += 256 + len(i.Client) + len(i.Subject) + len(i.OnBehalfOf)
 	}

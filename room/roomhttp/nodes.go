@@ -17,7 +17,7 @@ func (a *api) nodeOperations() []operation {
 		{
 			method: "GET", path: "/v1/nodes", id: "listNodes", scope: Nodes,
 			summary: "Lists the nodes that serve rooms.",
-			params:  []*huma.Param{query("after", "string", "Only nodes after this one: `next` from the previous page."), pageLimit},
+			params:  []*huma.Param{query("after", "string", "Only nodes after this one: `next` from the previous page."), limitParam},
 			status:  http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.Node]{}),
 			do: a.listNodes,
 		},
@@ -76,7 +76,7 @@ func (a *api) listNodes(x *exchange) error {
 		nodes[i] = apiv1.Node(info)
 	}
 	slices.SortFunc(nodes, func(a, b apiv1.Node) int { return strings.Compare(a.ID, b.ID) })
-	return sendPage(x, nodes, func(n apiv1.Node) string { return n.ID })
+	return sendListing(x, nodes, func(n apiv1.Node) string { return n.ID })
 }
 
 func (a *api) nodes(ctx context.Context) ([]driver.NodeInfo, error) {

@@ -13,26 +13,26 @@ import (
 func (x *exchange) ownSpan(h *history.History, span history.Span, authors []history.Author) (history.Span, error) {
 	q := history.Query{Span: span, Limit: 1000}
 	for {
-		page, err := h.List(x.r.Context(), x.room, q)
+		listing, err := h.List(x.r.Context(), x.room, q)
 		if err != nil {
 			return span, err
 		}
-		if span.From.After(page.Latest) {
-			return span, problem(http.StatusBadRequest, "from is later than the room's last change, at timestamp %d, so there is nothing to undo", page.Latest.Timestamp)
+		if span.From.After(listing.Latest) {
+			return span, problem(http.StatusBadRequest, "from is later than the room's last change, at timestamp %d, so there is nothing to undo", listing.Latest.Timestamp)
 		}
-		if q.After == "" && !span.To.Before(page.Latest) {
-			span.To = history.Timestamp(page.Latest.Timestamp)
+		if q.After == "" && !span.To.Before(listing.Latest) {
+			span.To = history.Timestamp(listing.Latest.Timestamp)
 		}
-		for _, item := range page.Items {
+		for _, item := range listing.Items {
 			if isBy(item, authors) && !x.isOwnEdit(item) {
 				return span, problem(http.StatusForbidden, "with the scope %s, a key reverts only its own edits, and the change at timestamp %d is not one of them; "+
 					"name the subject %q, choose another span, or use a key with the scope %s", RoomsEdit, item.To, x.caller.ID(), RoomsWrite)
 			}
 		}
-		if page.Next == "" {
+		if listing.Next == "" {
 			return span, nil
 		}
-		q.After = page.Next
+		q.After = listing.Next
 	}
 }
 

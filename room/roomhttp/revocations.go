@@ -34,7 +34,7 @@ func (a *api) revocationOperations() []operation {
 		{
 			method: "GET", path: "/v1/revocations", id: "listRevocations", scope: Admin,
 			summary: "Lists the revocations.",
-			params:  []*huma.Param{query("after", "string", "Only those after this one: `next` from the previous page."), pageLimit},
+			params:  []*huma.Param{query("after", "string", "Only those after this one: `next` from the previous page."), limitParam},
 			status:  http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.Revocation]{}),
 			do: a.listRevocations,
 		},
@@ -103,7 +103,7 @@ func (a *api) listRevocations(x *exchange) error {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		list = append(list, revocation(name, all[name]))
 	}
-	return sendPage(x, list, func(r apiv1.Revocation) string { return r.ID })
+	return sendListing(x, list, func(r apiv1.Revocation) string { return r.ID })
 }
 
 // readRevoke reads a [Revoke] from the body, in which ids may also be numbers.

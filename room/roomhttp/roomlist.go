@@ -21,21 +21,21 @@ func (a *api) listRooms(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	page := apiv1.List[apiv1.Room]{Items: []apiv1.Room{}}
+	listing := apiv1.List[apiv1.Room]{Items: []apiv1.Room{}}
 	o := room.ListOptions{Prefix: x.text("prefix"), After: x.text("after"), Limit: limit + 1, Deleted: deleted}
 	for rooms, err := range a.permittedRooms(x, o) {
 		if err != nil {
 			return err
 		}
 		for _, r := range rooms {
-			if len(page.Items) == limit {
-				page.Next = &page.Items[limit-1].ID
-				return x.send(http.StatusOK, page)
+			if len(listing.Items) == limit {
+				listing.Next = &listing.Items[limit-1].ID
+				return x.send(http.StatusOK, listing)
 			}
-			page.Items = append(page.Items, a.shown(r))
+			listing.Items = append(listing.Items, a.shown(r))
 		}
 	}
-	return x.send(http.StatusOK, page)
+	return x.send(http.StatusOK, listing)
 }
 
 // permittedRooms yields the rooms that the caller may read, in order, and at most o.Limit at a time. An error ends the sequence.

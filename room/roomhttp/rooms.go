@@ -25,7 +25,7 @@ func (a *api) roomOperations() []operation {
 				prefixParam,
 				query("deleted", "boolean", "Also lists the rooms that were deleted or erased."),
 				query("after", "string", "Only rooms after this one: `next` from the previous page."),
-				pageLimit,
+				limitParam,
 			},
 			status: http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.Room]{}), errors: []int{http.StatusNotImplemented},
 			do: a.listRooms,
@@ -73,8 +73,8 @@ func (a *api) roomOperations() []operation {
 	}
 }
 
-// pageLimit is a parameter of every list.
-var pageLimit = func() *huma.Param {
+// limitParam is a parameter of every list.
+var limitParam = func() *huma.Param {
 	p := query("limit", "integer", "The maximum number of results.")
 	p.Schema.Minimum, p.Schema.Maximum, p.Schema.Default = new(1.0), new(float64(maxLimit)), defaultLimit
 	return p

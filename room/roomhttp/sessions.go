@@ -23,7 +23,7 @@ func (a *api) sessionOperations() []operation {
 		{
 			method: "GET", path: "/v1/rooms/{room}/sessions", id: "listSessions", scope: Sessions,
 			summary: "Lists a room's sessions on all nodes.",
-			params:  []*huma.Param{query("after", "string", "Only sessions after this one: `next` from the previous page."), pageLimit},
+			params:  []*huma.Param{query("after", "string", "Only sessions after this one: `next` from the previous page."), limitParam},
 			status:  http.StatusOK, responseBody: asJSON(apiv1.List[apiv1.Session]{}), errors: []int{http.StatusNotFound},
 			do: a.listSessions,
 		},
@@ -79,25 +79,25 @@ func (a *api) listSessions(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return sendPage(x, list, func(s apiv1.Session) string { return s.ID })
+	return sendListing(x, list, func(s apiv1.Session) string { return s.ID })
 }
 
-// sendPage sends the requested page of list, which must be sorted by id.
-func sendPage[T any](x *exchange, list []T, id func(T) string) error {
+// sendListing sends the requested part of list, which must be sorted by id.
+func sendListing[T any](x *exchange, list []T, id func(T) string) error {
 	limit, err := x.limit()
 	if err != nil {
 		return err
 	}
 	after := x.text("after")
 	list = slices.DeleteFunc(list, func(item T) bool { return after != "" && id(item) <= after })
-	page := apiv1.List[T]{Items: list[:min(limit, len(list))]}
+	listing := apiv1.List[T]{Items: list[:min(limit, len(list))]}
 	if len(list) > limit {
-		page.Next = new(id(list[limit-1]))
+		listing.Next = new(id(list[limit-1]))
 	}
-	if page.Items == nil {
-		page.Items = []T{}
+	if listing.Items == nil {
+		listing.Items = []T{}
 	}
-	return x.send(http.StatusOK, page)
+	return x.send(http.StatusOK, listing)
 }
 
 // session returns the session named in the path.

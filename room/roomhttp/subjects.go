@@ -22,7 +22,7 @@ func (a *api) subjectOperations() []operation {
 		{
 			method: "GET", path: "/v1/rooms/{room}/subjects", id: "listSubjects", scope: Sessions,
 			summary: "Lists the subjects that have a ban or a grant in a room.",
-			params:  []*huma.Param{query("after", "string", "Only subjects after this subject: `next` from the previous page."), pageLimit},
+			params:  []*huma.Param{query("after", "string", "Only subjects after this subject: `next` from the previous page."), limitParam},
 			status:  http.StatusOK, responseBody: asJSON(apiv1.List[moderatedSubject]{}),
 			do: a.listSubjects,
 		},
@@ -110,7 +110,7 @@ func (a *api) listSubjects(x *exchange) error {
 		return err
 	}
 	list := slices.SortedFunc(maps.Values(all), func(a, b moderatedSubject) int { return strings.Compare(a.Subject, b.Subject) })
-	return sendPage(x, list, func(s moderatedSubject) string { return s.Subject })
+	return sendListing(x, list, func(s moderatedSubject) string { return s.Subject })
 }
 
 func (a *api) getSubject(x *exchange) error {

@@ -15,7 +15,7 @@ func (a *api) webhookOperations() []operation {
 		{
 			method: "GET", path: "/v1/webhooks", id: "listWebhooks", scope: Webhooks,
 			summary: "Lists the webhook endpoints and their delivery status.",
-			params:  []*huma.Param{query("after", "string", "Only endpoints after this one: `next` from the previous page."), pageLimit},
+			params:  []*huma.Param{query("after", "string", "Only endpoints after this one: `next` from the previous page."), limitParam},
 			status:  http.StatusOK, responseBody: asJSON(apiv1.List[webhook.Status]{}),
 			do: a.listWebhooks,
 		},
@@ -24,7 +24,7 @@ func (a *api) webhookOperations() []operation {
 			summary: "Lists events that failed because an endpoint did not accept them within a day. They are kept for a week.",
 			params: []*huma.Param{
 				query("endpoint", "string", "Only those for this endpoint, by its id."),
-				query("after", "string", "`next` from the previous page."), pageLimit,
+				query("after", "string", "`next` from the previous page."), limitParam,
 			},
 			status: http.StatusOK, responseBody: asJSON(apiv1.List[webhook.Failure]{}), errors: []int{http.StatusNotFound},
 			do: a.listFailedWebhooks,
@@ -53,7 +53,7 @@ func (a *api) listWebhooks(x *exchange) (err error) {
 			return err
 		}
 	}
-	return sendPage(x, list, func(s webhook.Status) string { return s.ID })
+	return sendListing(x, list, func(s webhook.Status) string { return s.ID })
 }
 
 // desk returns the [webhook.Desk], or an error if no webhooks are configured.
@@ -76,7 +76,7 @@ func (a *api) listFailedWebhooks(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return sendPage(x, list, func(f webhook.Failure) string { return f.ID + " " + f.Endpoint })
+	return sendListing(x, list, func(f webhook.Failure) string { return f.ID + " " + f.Endpoint })
 }
 
 func (a *api) replayWebhooks(x *exchange) error {

@@ -137,7 +137,7 @@ func (a *Archive) continueRound(ctx context.Context, now time.Time) error {
 		}
 		r = round{Began: meta.Clock(now), Previous: r.Began}
 	}
-	keys, err := a.store.List(ctx, format.HeadsPrefix, r.After, objects.PageSize)
+	keys, err := a.store.List(ctx, format.HeadsPrefix, r.After, objects.ListLimit)
 	if err != nil || len(keys) == 0 && tag == "" {
 		return err
 	}
@@ -148,7 +148,7 @@ func (a *Archive) continueRound(ctx context.Context, now time.Time) error {
 	batch, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var failure error // a room that fails does not stop the others
-	r.Done = len(keys) < objects.PageSize
+	r.Done = len(keys) < objects.ListLimit
 	for i, key := range keys {
 		steps, err := a.visit(batch, key, now, r.Previous)
 		if err != nil && batch.Err() != nil && (i > 0 || steps > 0) { // the next call begins with this room

@@ -60,8 +60,8 @@ func roundTrip(t *testing.T, store room.Storage) {
 	}
 }
 
-// severalPages is a document of five pages, with tombstones and buffers.
-func severalPages(t *testing.T) *document {
+// severalSlabs is a document of five pages, with tombstones and buffers.
+func severalSlabs(t *testing.T) *document {
 	d := newDocument(nil)
 	d.editMany(t, "first", 700, `"text":"one"`)
 	d.editMany(t, "second", 500, `"points":[1,2,3]`)
@@ -72,14 +72,14 @@ func severalPages(t *testing.T) *document {
 }
 
 func bigDocument(t *testing.T, store room.Storage) {
-	s := severalPages(t).snapshot()
+	s := severalSlabs(t).snapshot()
 	save(t, store, "big", s)
 	wantLoaded(t, store, "big", s)
 }
 
 // overwrite replaces a large snapshot with a small unrelated one, as when a backup is restored.
 func overwrite(t *testing.T, store room.Storage) {
-	s := severalPages(t).snapshot()
+	s := severalSlabs(t).snapshot()
 	for _, s := range []*room.Snapshot{s, small(t, "lesser", 1), small(t, "later", 3), small(t, "empty", 0), s} {
 		save(t, store, "room", s)
 		wantLoaded(t, store, "room", s)
@@ -88,7 +88,7 @@ func overwrite(t *testing.T, store room.Storage) {
 
 // editAfterLoad edits what was loaded, as a room does after a restart.
 func editAfterLoad(t *testing.T, store room.Storage) {
-	d := severalPages(t)
+	d := severalSlabs(t)
 	for range 3 {
 		s := d.snapshot()
 		save(t, store, "room", s)
@@ -100,7 +100,7 @@ func editAfterLoad(t *testing.T, store room.Storage) {
 
 // immutable keeps editing while the store has a snapshot.
 func immutable(t *testing.T, store room.Storage) {
-	d := severalPages(t)
+	d := severalSlabs(t)
 	saved := d.snapshot()
 	text, err := saved.MarshalJSON()
 	if err != nil {

@@ -46,12 +46,12 @@ func (c *cooler) run(ctx context.Context, p *Partition) {
 // idleRooms reads a page of the partition's rooms, and returns those that the owner does not have in memory. If more is
 // true, the next page begins after last.
 func (p *Partition) idleRooms(ctx context.Context, after string) (idle []idleRoom, last string, more bool, err error) {
-	const page = 100
-	names, err := p.env.Storing.ZRangeByLex(ctx, p.env.Keys.Rooms(p.number), &redis.ZRangeBy{Min: "(" + after, Max: "+", Count: page}).Result()
+	const listLimit = 100
+	names, err := p.env.Storing.ZRangeByLex(ctx, p.env.Keys.Rooms(p.number), &redis.ZRangeBy{Min: "(" + after, Max: "+", Count: listLimit}).Result()
 	if err != nil || len(names) == 0 {
 		return nil, "", false, err
 	}
-	last, more = names[len(names)-1], len(names) == page
+	last, more = names[len(names)-1], len(names) == listLimit
 	p.mu.Lock()
 	names = slices.DeleteFunc(names, func(name string) bool { return p.rooms[name] != nil })
 	p.mu.Unlock()

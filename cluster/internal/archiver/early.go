@@ -150,9 +150,9 @@ func usedOnlyByBackends(partitions []*Partition) (rooms []idleRoom) {
 func oldestIdle(ctx context.Context, partitions []*Partition) (rooms []idleRoom) {
 	for _, p := range partitions {
 		for after, more := "", true; more; {
-			var page []idleRoom
-			page, after, more, _ = p.idleRooms(ctx, after) // the next search tries again
-			rooms = append(rooms, page...)
+			var listing []idleRoom
+			listing, after, more, _ = p.idleRooms(ctx, after) // the next search tries again
+			rooms = append(rooms, listing...)
 		}
 		if len(rooms) > 2*maxOldest {
 			rooms = firstByLastUse(rooms)

@@ -144,9 +144,9 @@ func (d *Damaged) Among(ctx context.Context, ids []string) map[string]bool {
 // All yields the rooms of the list in order. It costs nothing while the list is empty, and ends early if Redis fails.
 func (d *Damaged) All(ctx context.Context) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		page := &redis.ZRangeBy{Min: "-", Max: "+", Count: maxListed}
+		listing := &redis.ZRangeBy{Min: "-", Max: "+", Count: maxListed}
 		for d.Rooms().Count > 0 {
-			ids := d.store.client.ZRangeByLex(ctx, d.store.keys.Damaged(), page).Val()
+			ids := d.store.client.ZRangeByLex(ctx, d.store.keys.Damaged(), listing).Val()
 			for _, id := range ids {
 				if !yield(id) {
 					return
@@ -155,7 +155,7 @@ func (d *Damaged) All(ctx context.Context) iter.Seq[string] {
 			if len(ids) < maxListed {
 				return
 			}
-			page.Min = "(" + ids[len(ids)-1]
+			listing.Min = "(" + ids[len(ids)-1]
 		}
 	}
 }

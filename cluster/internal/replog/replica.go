@@ -128,7 +128,7 @@ func (rep *Replica) Apply(id ID, b *Batch) ([]Output, Verdict) {
 		return nil, Duplicate
 	case b.Number > mark.Number+1:
 		// The missing batch was lost. A previous owner may have seen it, and applied this one
-		// too.
+		// too. So the loss is placed after this entry, at the start of the next millisecond.
 		rep.noteLoss(ID{MS: id.MS + 1})
 		return nil, Gap
 	}

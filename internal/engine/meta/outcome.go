@@ -73,7 +73,7 @@ type Scope struct {
 	Authors *[]Scope `json:"authors,omitempty"`
 }
 
-// Names reports whether an author is among those of the selection.
+// Names reports whether an author is among those of the scope.
 func (s Scope) Names(by Author) bool {
 	if s.Authors != nil {
 		return slices.ContainsFunc(*s.Authors, func(one Scope) bool { return one.Names(by) })

@@ -36,7 +36,7 @@ const (
 	maxConcurrentCopyReads, maxConcurrentCopyWrites = 6, 3
 	// requestTimeout bounds one request to the backend, including the wait for a slot.
 	requestTimeout = 30 * time.Second
-	pageSize       = 1000
+	listLimit      = 1000
 )
 
 // limited is a backend with a concurrency limit and a timeout on its requests. No slot is held while waiting for a
@@ -102,9 +102,9 @@ func (l *limited) all(ctx context.Context, prefix string) ([]string, error) {
 // allAfter returns all keys with a prefix that sort after a key.
 func (l *limited) allAfter(ctx context.Context, prefix, after string) (all []string, err error) {
 	for ; ; after = all[len(all)-1] {
-		keys, err := l.List(ctx, prefix, after, pageSize)
+		keys, err := l.List(ctx, prefix, after, listLimit)
 		all = append(all, keys...)
-		if err != nil || len(keys) < pageSize {
+		if err != nil || len(keys) < listLimit {
 			return all, err
 		}
 	}

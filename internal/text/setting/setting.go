@@ -3,9 +3,9 @@
 //
 // A message names a [Term], and the program supplies a [Spelling]:
 //
-//	log.Warn(config.Spelling.Sprintf("point %s at another node", setting.Join))
+//	log.Warn(env.Spelling.Sprintf("point %s at another node", setting.Join))
 //
-// Each part has the spelling in its config. A program that supplies none gets the flags.
+// The parts take the spelling from their node's environment.
 package setting
 
 import (
@@ -75,6 +75,13 @@ type Spelling struct {
 	// Invalid returns the program's error for a setting whose value cannot be used. Only a whole node needs it.
 	Invalid func(Term, error) error
 }
+
+// OfBuildingBlocks is the spelling for a program that puts the packages together itself.
+var OfBuildingBlocks = Spelling{Terms: map[Term]string{
+	MemoryLimit:            "GOMEMLIMIT",
+	StartItWithArchive:     "give its host an archive as the Storage",
+	StartServerWithArchive: "give the host an archive as its Storage",
+}}
 
 // Of returns the spelling of a term.
 func (s Spelling) Of(term Term) string {

@@ -103,8 +103,8 @@ func (s suite) remove(key string) {
 	}
 }
 
-// wantPage compares one page with what it must be if all, which is sorted, are the backend's keys.
-func (s suite) wantPage(all []string, prefix, after string, limit int) {
+// wantListing compares one listing with what it must be if all, which is sorted, are the backend's keys.
+func (s suite) wantListing(all []string, prefix, after string, limit int) {
 	s.Helper()
 	var want []string
 	for _, key := range all {
@@ -119,7 +119,7 @@ func (s suite) wantPage(all []string, prefix, after string, limit int) {
 }
 
 func (s suite) contents() {
-	s.wantPage(nil, "", "", 10)
+	s.wantListing(nil, "", "", 10)
 	large := make([]byte, 3<<20)
 	_, _ = rand.Read(large) // never fails
 	for key, body := range map[string]string{"empty": "", "a/b/binary": "\x00\xff\r\n", "a/large": string(large)} {
@@ -129,7 +129,7 @@ func (s suite) contents() {
 		s.remove(key)
 		s.wantMissing(key)
 	}
-	s.wantPage(nil, "", "", 10)
+	s.wantListing(nil, "", "", 10)
 }
 
 func (s suite) conditions() {
@@ -227,9 +227,9 @@ func (s suite) order() {
 	}
 	for _, prefix := range []string{"", "a", "a/", "a/2", "a_", "a.h", "b/c/", "c/"} {
 		for _, after := range append([]string{"", "a", "a/", "a/15", "b/", "zz"}, all...) {
-			s.wantPage(all, prefix, after, 2)
+			s.wantListing(all, prefix, after, 2)
 		}
-		s.wantPage(all, prefix, "", 100)
+		s.wantListing(all, prefix, "", 100)
 	}
 }
 
@@ -250,13 +250,13 @@ func (s suite) paging() {
 	if err := writers.Wait(); err != nil {
 		s.Fatal(err)
 	}
-	s.wantPage(all, "", "", math.MaxInt)
-	s.wantPage(all, "heads/", "", 1001)
-	s.wantPage(all, "heads/", "heads/0002.h", 1005)
-	s.wantPage(all, "heads/", "heads/0999.h", 1000)
-	s.wantPage(all, "heads/", "heads/1009.h", 1000)
-	s.wantPage(all, "heads/01", "data/", 1000)
-	s.wantPage(all, "heads/", "", 0)
+	s.wantListing(all, "", "", math.MaxInt)
+	s.wantListing(all, "heads/", "", 1001)
+	s.wantListing(all, "heads/", "heads/0002.h", 1005)
+	s.wantListing(all, "heads/", "heads/0999.h", 1000)
+	s.wantListing(all, "heads/", "heads/1009.h", 1000)
+	s.wantListing(all, "heads/01", "data/", 1000)
+	s.wantListing(all, "heads/", "", 0)
 }
 
 func (s suite) longKeys() {
@@ -265,10 +265,10 @@ func (s suite) longKeys() {
 	for _, key := range all {
 		s.wantObject(key, "new"+key, s.put(key, "new"+key, s.put(key, "old", "")))
 	}
-	s.wantPage(all, "", "", 10)
-	s.wantPage(all, stem, all[0], 10)
+	s.wantListing(all, "", "", 10)
+	s.wantListing(all, stem, all[0], 10)
 	s.remove(all[0])
-	s.wantPage(all[1:], "", "", 10)
+	s.wantListing(all[1:], "", "", 10)
 }
 
 func (s suite) sizeLimit() {

@@ -9,7 +9,7 @@ import (
 
 // List implements [archive.Backend]. It reads only the folders that can hold keys of the page.
 func (b *Backend) List(ctx context.Context, prefix, after string, limit int) ([]string, error) {
-	p := page{backend: b, prefix: prefix, after: after, limit: limit}
+	p := keyWalk{backend: b, prefix: prefix, after: after, limit: limit}
 	err := b.withRoot(ctx, func(root *os.Root) error {
 		dir := prefix[:strings.LastIndexByte(prefix, '/')+1]
 		if dir != "" && !valid(dir[:len(dir)-1]) {
@@ -23,7 +23,7 @@ func (b *Backend) List(ctx context.Context, prefix, after string, limit int) ([]
 	return p.keys, nil
 }
 
-type page struct {
+type keyWalk struct {
 	backend       *Backend
 	prefix, after string
 	limit         int
@@ -31,7 +31,7 @@ type page struct {
 }
 
 // walk adds the keys under dir, which is empty or ends in a slash.
-func (p *page) walk(ctx context.Context, root *os.Root, dir string) error {
+func (p *keyWalk) walk(ctx context.Context, root *os.Root, dir string) error {
 	names, err := p.backend.names(ctx, root, dir)
 	if err != nil {
 		return err

@@ -99,7 +99,7 @@ func (r Revocations) All(ctx context.Context) (map[string]time.Time, error) {
 		Until time.Time
 	}](ctx, r.c, "/revocations")
 	if StatusOf(err) == http.StatusForbidden {
-		if first, pageErr := r.c.firstPage(ctx); pageErr == nil && !first.Revoked {
+		if first, listErr := r.c.firstListing(ctx); listErr == nil && !first.Revoked {
 			return nil, nil
 		}
 	}

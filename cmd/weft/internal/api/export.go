@@ -10,28 +10,28 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// exportPage is a page of what a backup must read.
-type exportPage struct {
-	page[string]
+// exportListing is a part of what a backup must read.
+type exportListing struct {
+	listing[string]
 	Unlisted []string `json:"unlisted"`
 	Revoked  bool     `json:"revoked"`
 }
 
-func (c *Client) firstPage(ctx context.Context) (p exportPage, err error) {
+func (c *Client) firstListing(ctx context.Context) (p exportListing, err error) {
 	err = c.get(ctx, "/export", room.ListOptions{Limit: 1}, &p)
 	return p, err
 }
 
 // ExportIDs implements [room.Host].
 func (c *Client) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
-	var p exportPage
+	var p exportListing
 	err = c.get(ctx, "/export", o, &p)
 	return p.Items, p.Next != nil, err
 }
 
 // ExportIDsInRedis is [Client.ExportIDs] without the rooms that are only in a cluster's archive.
 func (c *Client) ExportIDsInRedis(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
-	var p exportPage
+	var p exportListing
 	query := listQuery(o)
 	query.Set("only", "redis")
 	_, err = c.JSON(ctx, Request{Method: http.MethodGet, Path: "/export", Query: query, Retry: true}, &p)
@@ -40,7 +40,7 @@ func (c *Client) ExportIDsInRedis(ctx context.Context, o room.ListOptions) (ids 
 
 // Unlisted implements [driver.Unlister].
 func (c *Client) Unlisted(ctx context.Context) ([]string, error) {
-	p, err := c.firstPage(ctx)
+	p, err := c.firstListing(ctx)
 	return p.Unlisted, err
 }
 

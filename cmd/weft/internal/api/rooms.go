@@ -34,8 +34,8 @@ func (p *Problem) Is(target error) bool {
 	return target == room.ErrDamaged && strings.HasPrefix(p.Detail, "the room is damaged")
 }
 
-// page is a page of a list.
-type page[T any] struct {
+// listing is a part of a list.
+type listing[T any] struct {
 	Items []T     `json:"items"`
 	Next  *string `json:"next"`
 }
@@ -60,7 +60,7 @@ func listQuery(o room.ListOptions) url.Values {
 // all reads a whole list.
 func all[T any](ctx context.Context, c *Client, path string) (items []T, err error) {
 	for after := new(string); after != nil; {
-		var p page[T]
+		var p listing[T]
 		if err := c.get(ctx, path, room.ListOptions{After: *after}, &p); err != nil {
 			return nil, err
 		}

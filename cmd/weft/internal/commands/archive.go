@@ -276,17 +276,17 @@ func warm(ctx context.Context, c *client.Client, s *status) (rooms int, err erro
 	defer s.clear()
 	query := url.Values{}
 	for {
-		var page struct {
+		var listing struct {
 			Rooms int    `json:"rooms"`
 			Next  string `json:"next"`
 		}
-		if _, err := c.JSON(ctx, client.Request{Method: http.MethodPost, Path: "/archive/warm", Query: query, Retry: true}, &page); err != nil {
+		if _, err := c.JSON(ctx, client.Request{Method: http.MethodPost, Path: "/archive/warm", Query: query, Retry: true}, &listing); err != nil {
 			return rooms, err
 		}
-		if rooms += page.Rooms; page.Next == "" {
+		if rooms += listing.Rooms; listing.Next == "" {
 			return rooms, nil
 		}
-		query.Set("after", page.Next)
+		query.Set("after", listing.Next)
 		s.update(fmt.Sprintf("rooms in Redis: %d", rooms))
 	}
 }

@@ -81,13 +81,13 @@ const maxConcurrentChecks = 4
 // run checks the rooms, or all with the prefix if there are none. An error explains why some were not attempted.
 func (c *checkRun) run(ctx context.Context, ids []string, prefix string) error {
 	for o, more := (room.ListOptions{Prefix: prefix}), !c.named; more; {
-		page, hasMore, err := c.server.ExportIDs(ctx, o)
+		listing, hasMore, err := c.server.ExportIDs(ctx, o)
 		if err != nil {
 			return err
 		}
-		ids, more = append(ids, page...), hasMore && len(page) > 0
+		ids, more = append(ids, listing...), hasMore && len(listing) > 0
 		if more {
-			o.After = page[len(page)-1]
+			o.After = listing[len(listing)-1]
 		}
 		c.progress.update("listing rooms: %d", len(ids))
 	}

@@ -202,7 +202,7 @@ func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, 
 // anyActive asks the API whether any node accepts new clients, and lists the nodes that do not, and the archive's
 // problems.
 func (o *doctorOptions) anyActive(ctx context.Context) (ready bool, notes []string, err error) {
-	var nodes page[driver.NodeInfo]
+	var nodes listing[driver.NodeInfo]
 	if _, err := o.server.JSON(ctx, client.Request{Method: http.MethodGet, Path: "/nodes"}, &nodes); err != nil {
 		return false, nil, err
 	}

@@ -52,7 +52,7 @@ func (p program) history() cli.Command {
 			return err
 		}
 		head := []string{"WHEN", "FROM", "TO", "KIND", "SUBJECT", "CLIENT", "SHAPES", "CREATED", "CHANGED", "DELETED"}
-		return printList(p, &r, all.page, head, func(i apiv1.HistoryItem) []cell {
+		return printList(p, &r, all.listing, head, func(i apiv1.HistoryItem) []cell {
 			subject := "-"
 			if i.Subject != nil {
 				subject = printable(*i.Subject)
@@ -68,9 +68,9 @@ func (p program) history() cli.Command {
 	})
 }
 
-// historyPage holds one or more pages of a room's history.
-type historyPage struct {
-	page[json.RawMessage]
+// historyListing holds one or more parts of a room's history.
+type historyListing struct {
+	listing[json.RawMessage]
 	Oldest json.RawMessage `json:"oldest"`
 	Latest json.RawMessage `json:"latest"`
 
@@ -101,11 +101,11 @@ func (m *moment) widenToItem(ctx context.Context, r *remote, id string, query ur
 }
 
 // listHistory is like [listAll]. A short or empty page need not be the last.
-func listHistory(ctx context.Context, r *remote, id string, query url.Values, limit int) (all historyPage, err error) {
+func listHistory(ctx context.Context, r *remote, id string, query url.Values, limit int) (all historyListing, err error) {
 	items := []json.RawMessage{}
 	for {
-		query.Set("limit", strconv.Itoa(pageLength(limit, len(items))))
-		var one historyPage
+		query.Set("limit", strconv.Itoa(listingLength(limit, len(items))))
+		var one historyListing
 		if _, err := r.History(ctx, client.Request{Method: http.MethodGet, Path: client.Path("rooms", id, "history"), Query: query, Retry: true}, &one); err != nil {
 			return all, err
 		}

@@ -98,18 +98,18 @@ func (p program) writeJSON(v any) error {
 	return p.writeBody(text)
 }
 
-// page holds one or more pages of an API list.
-type page[T any] struct {
+// listing holds one or more parts of an API list.
+type listing[T any] struct {
 	Items []T     `json:"items"`
 	Next  *string `json:"next"`
 }
 
 // listAll pages through a list and returns at most limit items, or all if limit is 0.
-func listAll[T any](ctx context.Context, r *remote, path string, query url.Values, limit int) (all page[T], err error) {
+func listAll[T any](ctx context.Context, r *remote, path string, query url.Values, limit int) (all listing[T], err error) {
 	all.Items = []T{}
 	for {
-		query.Set("limit", strconv.Itoa(pageLength(limit, len(all.Items))))
-		var one page[T]
+		query.Set("limit", strconv.Itoa(listingLength(limit, len(all.Items))))
+		var one listing[T]
 		if _, err := r.JSON(ctx, client.Request{Method: http.MethodGet, Path: path, Query: query, Retry: true}, &one); err != nil {
 			return all, err
 		}
@@ -121,8 +121,8 @@ func listAll[T any](ctx context.Context, r *remote, path string, query url.Value
 	}
 }
 
-// pageLength returns how many items to ask for next.
-func pageLength(limit, have int) int {
+// listingLength returns how many items to ask for next.
+func listingLength(limit, have int) int {
 	const maxLength = 1000
 	if limit == 0 {
 		return maxLength
@@ -131,7 +131,7 @@ func pageLength(limit, have int) int {
 }
 
 // printList prints a list as JSON, or as a table with a row for each item.
-func printList[T any](p program, r *remote, items page[json.RawMessage], head []string, row func(T) []cell) error {
+func printList[T any](p program, r *remote, items listing[json.RawMessage], head []string, row func(T) []cell) error {
 	if r.asJSON {
 		return p.writeJSON(items)
 	}

@@ -128,7 +128,7 @@ func (p program) kick() cli.Command {
 		if ban > 0 {
 			query.Set("ban", ban.String())
 		}
-		gone := page[session]{Items: []session{}}
+		gone := listing[session]{Items: []session{}}
 		for _, s := range all.Items {
 			if s.ClientID != args[1] {
 				continue

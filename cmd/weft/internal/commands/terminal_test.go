@@ -34,7 +34,7 @@ func TestCommandsEscapeControlCharacters(t *testing.T) {
 		if all := out + errs; strings.ContainsAny(all, "\x1b\u009b\u202e\u2066\u2028\r\x7f") || !strings.Contains(all, `\u009b31m\u202e`) {
 			t.Errorf("weft %s printed %q", command, all)
 		}
-		var list page[session]
+		var list listing[session]
 		if command == "sessions r --json" && (json.Unmarshal([]byte(out), &list) != nil || list.Items[0].ClientID != controlText) {
 			t.Errorf("the JSON has changed its meaning: %s", out)
 		}

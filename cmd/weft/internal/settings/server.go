@@ -171,7 +171,7 @@ func (o *Server) Table() Table {
 			{Name: "max-session-buffer", Kind: Size(&shared.MaxSessionBytes, 1<<10), Default: "1MiB", Only: InCluster,
 				Usage: "maximum data from one client waiting for Redis; above it, reading from the client pauses until Redis answers"},
 			{Name: "max-node-buffer", Kind: Size(&shared.MaxBufferBytes, mib), Default: "64MiB", Only: InCluster,
-				Usage: "maximum data from all of this node's clients waiting for Redis; messages over 128 KiB have a separate budget of the same size"},
+				Usage: "maximum data from all of this node's clients waiting for Redis; messages over 128 KiB have a separate limit of the same size"},
 			{Name: "max-log-bytes", Kind: Size(&shared.MaxLogBytes, mib), Default: "32MiB", Only: InCluster,
 				Usage: "maximum size of the Redis log of each of the 271 partitions, plus the same again for messages over 128 KiB; if the owner stalls and the log is full, clients wait"},
 			{Name: "max-out-bytes", Kind: Size(&shared.MaxOutBytes, mib), Default: "64MiB", Only: InCluster,

@@ -30,13 +30,13 @@ type Source struct {
 // FromPlace returns a source of all that a destination holds.
 func FromPlace(at Destination) Source { return Source{at.Rooms, at.Revocations, FilesAt(at.Rooms)} }
 
-// pageSize is how many rooms are listed at a time.
-const pageSize = 1000
+// listLimit is how many rooms are listed at a time.
+const listLimit = 1000
 
 // allIDs yields the ids of a source's rooms that begin with prefix. It stops after an error.
 func allIDs(ctx context.Context, from Source, prefix string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		o := room.ListOptions{Prefix: prefix, Limit: pageSize}
+		o := room.ListOptions{Prefix: prefix, Limit: listLimit}
 		for {
 			ids, more, err := from.ExportIDs(ctx, o)
 			if err != nil {

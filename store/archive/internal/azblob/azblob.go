@@ -78,10 +78,10 @@ func (b *Backend) Put(ctx context.Context, key string, body []byte, was archive.
 
 // List implements [archive.Backend].
 func (b *Backend) List(ctx context.Context, prefix, after string, limit int) ([]string, error) {
-	return b.location.List(ctx, b.page, prefix, after, limit)
+	return b.location.List(ctx, b.listSome, prefix, after, limit)
 }
 
-func (b *Backend) page(ctx context.Context, prefix, from, token string, size int) (names []string, next string, err error) {
+func (b *Backend) listSome(ctx context.Context, prefix, from, token string, size int) (names []string, next string, err error) {
 	query := url.Values{"restype": {"container"}, "comp": {"list"}, "maxresults": {strconv.Itoa(size)}}
 	for name, value := range map[string]string{"prefix": prefix, "startFrom": from, "marker": token} {
 		if value != "" {
@@ -96,7 +96,7 @@ func (b *Backend) page(ctx context.Context, prefix, from, token string, size int
 	} else if !reply.OK() {
 		return nil, "", b.errorFor(reply)
 	}
-	var page struct {
+	var listing struct {
 		XMLName xml.Name `xml:"EnumerationResults"`
 		Blobs   []struct {
 			Name string
@@ -104,15 +104,15 @@ func (b *Backend) page(ctx context.Context, prefix, from, token string, size int
 		} `xml:"Blobs>Blob"`
 		NextMarker string
 	}
-	if err := xml.Unmarshal(reply.Body, &page); err != nil {
+	if err := xml.Unmarshal(reply.Body, &listing); err != nil {
 		return nil, "", fmt.Errorf("the reply is not a list of blobs: check the endpoint: %w", err)
 	}
-	for _, blob := range page.Blobs {
+	for _, blob := range listing.Blobs {
 		if blob.Type != "directory" {
 			names = append(names, blob.Name)
 		}
 	}
-	return names, page.NextMarker, nil
+	return names, listing.NextMarker, nil
 }
 
 // Delete implements [archive.Backend].

@@ -97,7 +97,7 @@ func (c *copier) copyRooms(ctx context.Context) (err error) {
 		return err
 	}
 	inSource := map[string]bool{}
-	err = c.from.EachPage(ctx, format.HeadsAround(c.Prefix), func(keys []string) error {
+	err = c.from.EachListing(ctx, format.HeadsAround(c.Prefix), func(keys []string) error {
 		if _, _, err := checkTarget(ctx, c.to); err != nil {
 			return err
 		}
@@ -110,7 +110,7 @@ func (c *copier) copyRooms(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	err = c.to.EachPage(ctx, format.HeadsAround(c.Prefix), func(keys []string) error {
+	err = c.to.EachListing(ctx, format.HeadsAround(c.Prefix), func(keys []string) error {
 		keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return inSource[key] })
 		headless.DropHeads(keys)
 		return c.eachRoom(ctx, c.log.others(keys), copyRoom)

@@ -43,7 +43,7 @@ func Verify(ctx context.Context, st *rooms.Store, log Log, report func(Progress)
 	if err := w.eachRoom(ctx, log.keys(), verify); err != nil {
 		return err
 	}
-	err = st.EachPage(ctx, format.HeadsPrefix, func(keys []string) error {
+	err = st.EachListing(ctx, format.HeadsPrefix, func(keys []string) error {
 		headless.DropHeads(keys)
 		return w.eachRoom(ctx, log.others(keys), verify)
 	})

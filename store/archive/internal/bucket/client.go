@@ -20,8 +20,8 @@ import (
 const (
 	// MaxListing bounds a reply that holds no object.
 	MaxListing = 32 << 20
-	// PageSize is the most keys that one request asks for.
-	PageSize = 1000
+	// ListLimit is the most keys that one request asks for.
+	ListLimit = 1000
 
 	maxAttempts = 3
 )
@@ -133,12 +133,12 @@ func Tag(value string) (archive.Tag, error) {
 	return archive.Tag(value), nil
 }
 
-// Page returns up to size names that have a prefix, and the token for the next page if there is one.
+// ListSome returns up to size names that have a prefix, and the token for the next ones if there is one.
 // It should begin at the name from, which may be empty, but may begin earlier.
-type Page func(ctx context.Context, prefix, from, token string, size int) (names []string, next string, err error)
+type ListSome func(ctx context.Context, prefix, from, token string, size int) (names []string, next string, err error)
 
 // List implements the method of [archive.Backend].
-func (l Location) List(ctx context.Context, page Page, prefix, after string, limit int) (keys []string, err error) {
+func (l Location) List(ctx context.Context, listSome ListSome, prefix, after string, limit int) (keys []string, err error) {
 	from := ""
 	if after != "" && after >= prefix {
 		if !strings.HasPrefix(after, prefix) {
@@ -146,8 +146,8 @@ func (l Location) List(ctx context.Context, page Page, prefix, after string, lim
 		}
 		from = l.Name(after)
 	}
-	for token, last, size := "", "", min(limit, PageSize-1)+1; len(keys) < limit; size = PageSize {
-		names, next, err := page(ctx, l.Name(prefix), from, token, size)
+	for token, last, size := "", "", min(limit, ListLimit-1)+1; len(keys) < limit; size = ListLimit {
+		names, next, err := listSome(ctx, l.Name(prefix), from, token, size)
 		if err != nil {
 			return nil, err
 		}

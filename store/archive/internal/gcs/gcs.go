@@ -112,10 +112,10 @@ func (b *Backend) Put(ctx context.Context, key string, body []byte, was archive.
 
 // List implements [archive.Backend].
 func (b *Backend) List(ctx context.Context, prefix, after string, limit int) ([]string, error) {
-	return b.location.List(ctx, b.page, prefix, after, limit)
+	return b.location.List(ctx, b.listSome, prefix, after, limit)
 }
 
-func (b *Backend) page(ctx context.Context, prefix, from, token string, size int) (names []string, next string, err error) {
+func (b *Backend) listSome(ctx context.Context, prefix, from, token string, size int) (names []string, next string, err error) {
 	query := url.Values{"maxResults": {strconv.Itoa(size)}, "fields": {"items/name,nextPageToken"}}
 	for name, value := range map[string]string{"prefix": prefix, "startOffset": from, "pageToken": token} {
 		if value != "" {
@@ -128,17 +128,17 @@ func (b *Backend) page(ctx context.Context, prefix, from, token string, size int
 	} else if !reply.OK() {
 		return nil, "", b.errorFor(reply)
 	}
-	var page struct {
+	var listing struct {
 		Items         []struct{ Name string }
 		NextPageToken string
 	}
-	if err := json.Unmarshal(reply.Body, &page); err != nil {
+	if err := json.Unmarshal(reply.Body, &listing); err != nil {
 		return nil, "", fmt.Errorf("the reply is not a list of objects: check the endpoint: %w", err)
 	}
-	for _, item := range page.Items {
+	for _, item := range listing.Items {
 		names = append(names, item.Name)
 	}
-	return names, page.NextPageToken, nil
+	return names, listing.NextPageToken, nil
 }
 
 // Delete implements [archive.Backend].
@@ -158,7 +158,7 @@ func (b *Backend) ignoreNotFound(ctx context.Context, reply bucket.Reply) error 
 	case bytes.Contains(reply.Body, []byte("No such object")):
 		return nil
 	}
-	_, _, err := b.page(ctx, b.location.Name(""), "", "", 1) // a missing bucket gives 404 too
+	_, _, err := b.listSome(ctx, b.location.Name(""), "", "", 1) // a missing bucket gives 404 too
 	return err
 }
 

@@ -53,8 +53,8 @@ func (b *BlockedError) Error() string { return b.Why.Error() }
 const (
 	// MaxAttempts bounds how often a call starts again because another writer has changed an object.
 	MaxAttempts = 32
-	// PageSize is how many keys one request lists.
-	PageSize = 1000
+	// ListLimit is how many keys one request lists.
+	ListLimit = 1000
 	// MaxConcurrentRequests bounds the parallel requests of a call that makes many small requests.
 	MaxConcurrentRequests = 32
 )
@@ -155,23 +155,23 @@ func (st *Store) List(ctx context.Context, prefix, after string, limit int) ([]s
 	return keys, st.Failed("list", prefix, err)
 }
 
-// EachPage calls do with all keys that have a prefix, a page at a time, and stops at the first error.
-func (st *Store) EachPage(ctx context.Context, prefix string, do func(keys []string) error) error {
+// EachListing calls do with all keys that have a prefix, some at a time, and stops at the first error.
+func (st *Store) EachListing(ctx context.Context, prefix string, do func(keys []string) error) error {
 	for after := ""; ; {
-		keys, err := st.List(ctx, prefix, after, PageSize)
+		keys, err := st.List(ctx, prefix, after, ListLimit)
 		if err != nil || len(keys) == 0 {
 			return err
 		}
 		after = keys[len(keys)-1]
-		if err := do(keys); err != nil || len(keys) < PageSize {
+		if err := do(keys); err != nil || len(keys) < ListLimit {
 			return err
 		}
 	}
 }
 
-// EachKey is [Store.EachPage] with one call for each key.
+// EachKey is [Store.EachListing] with one call for each key.
 func (st *Store) EachKey(ctx context.Context, prefix string, do func(key string) error) error {
-	return st.EachPage(ctx, prefix, func(keys []string) error {
+	return st.EachListing(ctx, prefix, func(keys []string) error {
 		for _, key := range keys {
 			if err := do(key); err != nil {
 				return err

@@ -90,7 +90,7 @@ func Run(ctx context.Context, st *rooms.Store, o Options, report func(Result)) e
 		if in == nil {
 			continue
 		}
-		err := in.EachPage(ctx, format.HeadsPrefix, func(keys []string) error {
+		err := in.EachListing(ctx, format.HeadsPrefix, func(keys []string) error {
 			headless.DropHeads(keys)
 			var ids []string
 			for _, key := range keys {

@@ -142,7 +142,7 @@ func (st *Store) IDs(ctx context.Context, o room.ListOptions) (ids []string, err
 		after = max(after, format.HeadKey(o.After[:min(len(o.After), format.MaxID)]))
 	}
 	for len(ids) < o.Limit {
-		limit := min(o.Limit-len(ids), objects.PageSize)
+		limit := min(o.Limit-len(ids), objects.ListLimit)
 		keys, err := st.List(ctx, prefix, after, limit)
 		if err != nil {
 			return nil, err
@@ -213,7 +213,7 @@ type Folders map[string]bool
 // the heads, because a head is written after its objects.
 func (st *Store) DataFolders(ctx context.Context) (Folders, error) {
 	all, size := Folders{}, len(format.DataPrefix(""))
-	err := st.EachPage(ctx, "data/", func(keys []string) error {
+	err := st.EachListing(ctx, "data/", func(keys []string) error {
 		for _, key := range keys {
 			if len(key) <= size {
 				continue
@@ -243,7 +243,7 @@ func (st *Store) EachHeadless(ctx context.Context, f Folders, report func(folder
 		return nil
 	}
 	flow.Sleep(ctx, firstWriteGrace, nil) // if ctx has ended, the listing below fails
-	if err := st.EachPage(ctx, format.HeadsPrefix, func(keys []string) error { f.DropHeads(keys); return nil }); err != nil {
+	if err := st.EachListing(ctx, format.HeadsPrefix, func(keys []string) error { f.DropHeads(keys); return nil }); err != nil {
 		return err
 	}
 	for _, folder := range slices.Sorted(maps.Keys(f)) {

@@ -54,7 +54,7 @@ func (st *Store) WarnOrphans(id string, err error) {
 
 // ListData returns the keys of all objects of a room, in order.
 func (st *Store) ListData(ctx context.Context, id string) (all []string, err error) {
-	err = st.EachPage(ctx, format.DataPrefix(id), func(keys []string) error {
+	err = st.EachListing(ctx, format.DataPrefix(id), func(keys []string) error {
 		all = append(all, keys...)
 		return nil
 	})
@@ -67,7 +67,7 @@ func (st *Store) eraseQuarantined(ctx context.Context, id string, erased int64) 
 		return nil
 	}
 	prefix := format.QuarantinePrefix(id)
-	return st.EachPage(ctx, prefix, func(keys []string) error {
+	return st.EachListing(ctx, prefix, func(keys []string) error {
 		return st.Remove(ctx, slices.DeleteFunc(keys, func(key string) bool {
 			text, _, _ := strings.Cut(key[len(prefix):], "-")
 			after, _ := strconv.ParseInt(text, 10, 64) // a name without a timestamp gives 0, and is deleted too
