@@ -29,17 +29,17 @@ func TestEachProgramGetsItsOwnSpelling(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path, want := range map[string]struct{ flags, fields string }{
-		"/v1/archive":              {"this node has no archive; start it with --archive-url", "this node has no archive; set Config.Storage to an archive"},
-		"/v1/rooms/board/files":    {"files are off: start the server with --files", "files are off: set Config.Files"},
-		"/v1/rooms/board/versions": {"; start the server with --archive-url", "; set Config.Storage to an archive"},
-		"/v1/rooms/board/check":    {"; start it with --rules-file", "; set Config.Rules"},
+	for path, want := range map[string]struct{ blocks, open string }{
+		"/v1/archive":              {"this node has no archive; give its host an archive as the Storage", "this node has no archive; set Config.Storage to an archive"},
+		"/v1/rooms/board/files":    {"files are off: give the API a files.Service", "files are off: set Config.Files"},
+		"/v1/rooms/board/versions": {"; give the host an archive as its Storage", "; set Config.Storage to an archive"},
+		"/v1/rooms/board/check":    {"; give its host Rules", "; set Config.Rules"},
 	} {
-		if _, got := call(direct, http.MethodGet, path, ""); !strings.Contains(got, want.flags+`"`) {
-			t.Errorf("%s of package roomhttp: got %s, want %s", path, got, want.flags)
+		if _, got := call(direct, http.MethodGet, path, ""); !strings.Contains(got, want.blocks+`"`) {
+			t.Errorf("%s of package roomhttp: got %s, want %s", path, got, want.blocks)
 		}
-		if _, got := call(opened.Admin(), http.MethodGet, path, ""); !strings.Contains(got, want.fields+`"`) {
-			t.Errorf("%s of Open: got %s, want %s", path, got, want.fields)
+		if _, got := call(opened.Admin(), http.MethodGet, path, ""); !strings.Contains(got, want.open+`"`) {
+			t.Errorf("%s of Open: got %s, want %s", path, got, want.open)
 		}
 	}
 }

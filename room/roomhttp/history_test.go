@@ -250,13 +250,13 @@ func TestHistoryRefusals(t *testing.T) {
 	p.do("DELETE", "/v1/rooms/r?erase=true", "").is(204, "")
 	gone := `{"title":"Gone","status":410,"detail":"*","oldest":{"timestamp":"*","time":"*"}}`
 	for _, path := range []string{"document?at=%d", "changes?until=%d", "history?from=%d"} {
-		without.getf(path, p.ada).refused(501, "--archive-url")
+		without.getf(path, p.ada).refused(501, "an archive as its Storage")
 		p.getf(path, p.ada).is(410, gone)
 	}
 	for path, body := range map[string]string{
 		"restore": `{"at":ADA}`, "revert": `{"from":ADA,"subject":17}`, "copy": `{"to":"r2","at":ADA}`, "versions": `{"name":"n","at":ADA}`,
 	} {
-		without.post(path, body).refused(501, "--archive-url")
+		without.post(path, body).refused(501, "an archive as its Storage")
 		p.post(path, body).is(410, gone)
 	}
 	p.down.Store(true)

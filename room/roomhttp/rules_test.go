@@ -120,8 +120,8 @@ func TestCheckAndRepair(t *testing.T) {
 
 	without := start(t)
 	without.get("/v1/rules").is(http.StatusOK, `{"mode":"none"}`)
-	without.get("/v1/rooms/r/check").refused(http.StatusNotImplemented, "--rules-file")
-	without.do("POST", "/v1/rules/preview", obeying).refused(http.StatusNotImplemented, "--rules-file")
+	without.get("/v1/rooms/r/check").refused(http.StatusNotImplemented, "give its host Rules")
+	without.do("POST", "/v1/rules/preview", obeying).refused(http.StatusNotImplemented, "give its host Rules")
 }
 
 func TestTheOperatorSeesViolations(t *testing.T) {

@@ -80,7 +80,10 @@ type Spelling struct {
 var OfBuildingBlocks = Spelling{Terms: map[Term]string{
 	MemoryLimit:            "GOMEMLIMIT",
 	StartItWithArchive:     "give its host an archive as the Storage",
+	StartItWithFiles:       "pass a files.Service to ServeFile",
+	StartItWithRules:       "give its host Rules",
 	StartServerWithArchive: "give the host an archive as its Storage",
+	StartServerWithFiles:   "give the API a files.Service",
 }}
 
 // Of returns the spelling of a term.
