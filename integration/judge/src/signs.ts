@@ -19,11 +19,13 @@ const isFromPage = ({ sent, clientId }: Logged) => !sent && clientId !== '' && c
 /** The server sends a crossed edit back only after this many milliseconds of silence, so that drags do not jitter. */
 const echoesAfter = 200
 
-/** Another page's value arrived while the page's own edit waited for the send interval. */
+/** Another page's value arrived while the page's own edit waited for the send interval. A link without a target shows as null. */
 export function crossedInBuffer(finding: ScreenFinding): boolean {
+  const { field, actual, room } = finding
+  const isShown = (value: unknown) => equal(value, actual) || (actual === null && isLink(field) && typeof value === 'string' && !hasEntity(room.view, value))
   const frames = mentions(finding)
   const own = frames.findLastIndex(({ sent }) => sent)
-  return own > 0 && frames[own].silence <= echoesAfter && frames.slice(0, own).some((frame) => isFromPage(frame) && equal(frame.value, finding.actual))
+  return own > 0 && frames[own].silence <= echoesAfter && frames.slice(0, own).some((frame) => isFromPage(frame) && isShown(frame.value))
 }
 
 /** Another page's value arrived while the page still ignored the fields of its offline edits. */
