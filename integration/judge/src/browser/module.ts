@@ -3,9 +3,11 @@ import { CanvasStore } from '@woven-ecs/canvas-store'
 import { Client } from '../../../../npm/src/browser/client'
 import type { Disk, Writes } from '../../../../npm/src/browser/disk'
 import type { Platform } from '../../../../npm/src/browser/platform'
+import { takenId } from '../../../../npm/src/browser/taken-ids'
 import { Board, Cursor, components, defaultRole, laxComponents } from '../app'
 import { Failure } from '../failure'
 import type { Frame } from '../site/site'
+import { idOf } from '../view'
 import type { Patch } from '../view'
 import { Canvas } from './canvas'
 import { Page } from './page'
@@ -37,6 +39,9 @@ export class ModulePage extends Page {
   #disk = memoryDisk()
   #loads = 0
   #error?: string
+  /** The keys that the page has asked the room to lack, and the entities for which it did not. The module raises an error for those. */
+  readonly #claims = new Set<string>()
+  readonly #lostIds = new Set<string>()
 
   override get unsent(): Patch {
     return {}
@@ -71,7 +76,9 @@ export class ModulePage extends Page {
       watchClearing() {},
     }
     this.#client = new Client(this.store, { url: 'ws://127.0.0.1/', room: this.room, clientId: this.clientId, user: this.name, getToken: () => this.token }, platform)
-    this.#client.on('error', ({ key, error }) => (this.#error = `${String(key)}: ${String(error)}`))
+    this.#client.on('error', ({ key, error }) => {
+      if (!String(error).includes(takenId) || !this.#lostIds.has(idOf(String(key)))) this.#error = `${String(key)}: ${String(error)}`
+    })
     this.#client.connection.stop()
     await promises()
   }
@@ -101,11 +108,13 @@ export class ModulePage extends Page {
     this.#client.connection.stop()
   }
 
-  override sent({ type }: Frame): void {
+  override sent({ type, expect = {} }: Frame): void {
+    for (const key in expect) if (expect[key]._exists === false) this.#claims.add(key)
     if (type === 'reconnect' || type === 'auth-refresh') this.ownRole = this.traits.role ?? defaultRole
   }
 
   override received(frame: Frame): void {
+    for (const key of frame.stale ?? []) if (this.#claims.has(key)) this.#lostIds.add(idOf(key))
     this.log.push({ ...frame, sent: false, silence: 0, unsent: {} })
   }
 }

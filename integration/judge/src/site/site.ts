@@ -30,6 +30,8 @@ export interface Frame {
   expect?: Patch
   after?: string
   first?: number
+  /** In an ack, the keys whose conditions have failed. */
+  stale?: string[]
 }
 
 export interface Answer {
