@@ -50,7 +50,7 @@ func TestArchiveRoutes(t *testing.T) {
 	}
 	one, without := start(t), serve(t, archived{err: errors.ErrUnsupported})
 	for _, a := range []*answer{one.get("/v1/archive"), one.do("POST", "/v1/archive/warm", ""), without.do("DELETE", "/v1/archive/warm", "")} {
-		if a.status != 501 || !strings.Contains(a.body, "an archive as the Storage") {
+		if a.status != 501 || !strings.Contains(a.body, "an archive as the Storage") && !strings.Contains(a.body, "needs a cluster whose nodes have") {
 			t.Errorf("%d with %s", a.status, a.body)
 		}
 	}

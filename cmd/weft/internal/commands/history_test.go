@@ -197,7 +197,7 @@ func TestHistoryCommandsRefuse(t *testing.T) {
 	}))
 	defer wrong.Close()
 	for _, line := range []string{"history r", "versions r", "restore r --at 1", "revert r --client c --since 1", "export r --at 1 --dir " + t.TempDir()} {
-		contains(t, asks(t, url, cli.ExitFailed, strings.Fields(line)...), "--archive-url")
+		contains(t, asks(t, url, cli.ExitFailed, strings.Fields(line)...), "give the host an archive")
 		contains(t, asks(t, wrong.URL, cli.ExitFailed, strings.Fields(line)...), "nothing at this address")
 	}
 }
