@@ -446,7 +446,7 @@ for (const [theirs, undone] of [
     tab.others(says('one'))
     await tab.type('one')
     await tab.settle()
-    tab.others(says(theirs!))
+    tab.others(says(theirs))
     await tab.undo()
     await tab.settle()
     assert.deepEqual([tab.shows(), told(tab)], [undone, []])
