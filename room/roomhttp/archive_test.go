@@ -49,11 +49,9 @@ func TestArchiveRoutes(t *testing.T) {
 		a.is(503, `{"title":"*","status":503,"detail":"*"}`)
 	}
 	one, without := start(t), serve(t, archived{err: errors.ErrUnsupported})
-	for _, a := range []*answer{one.get("/v1/archive"), one.do("POST", "/v1/archive/warm", ""), without.do("DELETE", "/v1/archive/warm", "")} {
-		if a.status != 501 || !strings.Contains(a.body, "an archive as the Storage") && !strings.Contains(a.body, "needs a cluster whose nodes have") {
-			t.Errorf("%d with %s", a.status, a.body)
-		}
-	}
+	one.get("/v1/archive").refused(501, "an archive as the Storage")
+	one.do("POST", "/v1/archive/warm", "").refused(501, "--archive-url")
+	without.do("DELETE", "/v1/archive/warm", "").refused(501, "--archive-url")
 }
 
 // rolledBack is a host whose archive went back in time.
