@@ -62,7 +62,7 @@ func (o *options) onlyFlag(flags *flag.FlagSet, names []string) {
 	choiceFlag(flags, &o.only, "only", "`parts`", names, "all")
 }
 
-// choiceFlag defines a flag that takes some of the names. An empty choice stands for all of them.
+// choiceFlag defines a flag that takes some of the names. byDefault tells the help what an empty choice stands for.
 func choiceFlag(flags *flag.FlagSet, chosen *[]string, flagName, what string, names []string, byDefault string) {
 	flags.Func(flagName, what+", separated by commas: "+strings.Join(names, ", ")+" (default "+byDefault+")", func(list string) error {
 		*chosen = strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
