@@ -28,6 +28,8 @@ type compressor struct {
 	out appender
 }
 
+type pieceBuffer [DeflatePiece + DeflatePiece/8]byte
+
 type appender []byte
 
 func (a *appender) Write(b []byte) (int, error) {
@@ -40,7 +42,7 @@ var (
 		w, _ := flate.NewWriter(nil, flate.BestSpeed) // the level is valid
 		return &compressor{Writer: w}
 	}}
-	pieceBuffers = sync.Pool{New: func() any { return new([DeflatePiece + DeflatePiece/8]byte) }}
+	pieceBuffers = sync.Pool{New: func() any { return new(pieceBuffer) }}
 )
 
 // AppendDeflated compresses a piece of text by itself, and ends it with [FlushMark]. Such pieces can be joined end to end.
@@ -60,15 +62,16 @@ func IsDeflated(frame []byte) bool { return frame[0]&compressedBit != 0 }
 
 // Deflater makes a frame for sockets with permessage-deflate, without ever holding all of its text. The zero value is ready.
 type Deflater struct {
-	buffer  *[DeflatePiece + DeflatePiece/8]byte
-	out     []byte
-	size    int // the expected length of the text
-	textLen int
+	// These are borrowed, so that a board of ordinary size allocates only its frame.
+	buffer, scratch *pieceBuffer
+	out             []byte // begins in scratch
+	size            int    // the expected length of the text
+	textLen         int
 }
 
 // Begin is like the function [Begin].
 func (d *Deflater) Begin(size int) []byte {
-	d.buffer, d.size = pieceBuffers.Get().(*[DeflatePiece + DeflatePiece/8]byte), size
+	d.buffer, d.size = pieceBuffers.Get().(*pieceBuffer), size
 	return d.buffer[:maxHeaderLen]
 }
 
@@ -79,15 +82,17 @@ func (d *Deflater) Spill(b []byte) []byte {
 	}
 	text := b[maxHeaderLen:]
 	d.textLen += len(text)
-	if d.out != nil {
-		d.out = AppendDeflated(d.out, text)
-		return d.buffer[:maxHeaderLen]
+	if d.out == nil {
+		d.scratch = pieceBuffers.Get().(*pieceBuffer)
+		d.out = append(d.scratch[:maxHeaderLen], 0)
+		d.out = binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint16(d.out, headLen), ^uint16(headLen))
+		d.out, text = append(d.out, text[:headLen]...), text[headLen:]
 	}
-	const usualRatio = 8
-	out := append(Begin(len(text)/usualRatio), 0)
-	out = binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint16(out, headLen), ^uint16(headLen))
-	out = AppendDeflated(append(out, text[:headLen]...), text[headLen:])
-	d.out = pieces.Grow(out, len(out)*(d.size/len(text))) // the rest will compress alike
+	const nearlyFull = len(pieceBuffer{}) * 3 / 4
+	before := len(d.out)
+	if d.out = AppendDeflated(d.out, text); before <= nearlyFull && len(d.out) > nearlyFull {
+		d.out = pieces.Grow(d.out, len(d.out)*(d.size/d.textLen)) // the rest will compress alike
+	}
 	return d.buffer[:maxHeaderLen]
 }
 
@@ -98,8 +103,10 @@ func (d *Deflater) Seal(b []byte) Frame {
 	if d.out == nil {
 		return NewFrame(text)
 	}
+	defer pieceBuffers.Put(d.scratch)
 	out := AppendDeflated(d.out, text)
-	if cap(out) > len(out)+len(out)/2 { // the frame may wait for a slow socket, and only its length is counted
+	// The frame may wait for a slow socket, and only its length is counted.
+	if &out[0] == &d.scratch[0] || cap(out) > len(out)+len(out)/2 {
 		out = pieces.Append(pieces.Make(len(out)), out)
 	}
 	return SealPayload(out[:len(out)-len(FlushMark)], d.textLen+len(text))

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"testing"
 )
@@ -27,6 +28,27 @@ func TestDeflatedFrameReadsLikeAPlainOne(t *testing.T) {
 			if !bytes.Equal(f.Text(), plain.Text()) || !bytes.Equal(f.Wire(), plain.Wire()) || f.Len() != plain.Len() || f.Kind() != FrameAnswer {
 				t.Errorf("%d entries read as %.80s, of kind %d", entries, f.Text(), f.Kind())
 			}
+		}
+	}
+}
+
+// The sizes lie on both sides of what the pooled buffer holds.
+func TestDeflatedFrameOutlastsLaterOnes(t *testing.T) {
+	var frames []Frame
+	var texts [][]byte
+	for entries := 2000; entries <= 8000; entries += 250 {
+		var d Deflater
+		b := d.Begin(entries * 100)
+		var text []byte
+		for n := range entries {
+			entry := fmt.Appendf(nil, `"%x",`, sha256.Sum256(fmt.Append(nil, entries, n)))
+			b, text = d.Spill(append(b, entry...)), append(text, entry...)
+		}
+		frames, texts = append(frames, d.Seal(b)), append(texts, text)
+	}
+	for n, f := range frames {
+		if !bytes.Equal(f.Text(), texts[n]) {
+			t.Errorf("the frame of %d bytes has changed", len(texts[n]))
 		}
 	}
 }
