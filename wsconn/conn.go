@@ -267,7 +267,8 @@ func (c *conn) read() {
 	for why == stillOpen {
 		switch err := c.in.wait(c); err {
 		case nil:
-			why = c.in.frame(c)
+			why = c.server.handlers.frame(c)
+			c.in.yield(c)
 		case errIdle: //nolint:errorlint // wait does not wrap it
 			c.in.shrink()
 			c.grown.Store(false)

@@ -120,7 +120,6 @@ func (r *reader) frame(c *conn) closeReason {
 		if c.overRateLimit(h.Length) {
 			return r.refuse(c, closeLimited, closedLimited)
 		}
-		r.yield(c)
 		return r.control(c, h)
 	}
 	if h.OpCode == ws.OpBinary {
@@ -142,7 +141,6 @@ func (r *reader) frame(c *conn) closeReason {
 	}
 	r.fragmented = !h.Fin
 	if r.fragmented {
-		r.yield(c)
 		return stillOpen
 	}
 	if r.deflated {
@@ -164,7 +162,6 @@ func (r *reader) frame(c *conn) closeReason {
 	c.handling.Store(false)
 	r.release(c)
 	c.grown.Store(true)
-	r.yield(c)
 	return stillOpen
 }
 

@@ -132,6 +132,7 @@ type Server struct {
 
 	config      Config
 	metrics     *metrics
+	handlers    handlers
 	gatherer    *gatherer
 	largeWrites *flow.Semaphore // see writeWithSlot
 	deflater    *deflater

@@ -20,6 +20,7 @@ func (s *Server) keepUp() {
 	for {
 		select {
 		case <-s.idle:
+			s.handlers.stop()
 			s.admitter.refusals.flush(true)
 			return
 		case <-tick.C:
