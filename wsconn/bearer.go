@@ -14,7 +14,7 @@ func (s *Server) CloseBearers(is func(client string, g room.Grant) bool, why pro
 		joined, client, bearer := c.session != nil, c.target.client, c.bearer
 		c.mu.Unlock()
 		if joined && is(client, room.Grant{Subject: bearer.subject, TokenID: bearer.token}) {
-			c.greeting.Close(why)
+			c.closeSettled(why)
 		}
 	}
 }

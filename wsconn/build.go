@@ -40,7 +40,7 @@ func (c *client) outdated() bool {
 	}
 	if !set.Report && c.old.Or(refreshSent)&refreshSent == 0 {
 		c.greeting.socket.Send(wire.VersionMismatch()) // ahead of what the greeting holds
-		c.greeting.Close(closeOldBuild)
+		c.closeSettled(closeOldBuild)
 	}
 	return c.old.Load()&refreshSent != 0
 }

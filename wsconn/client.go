@@ -50,6 +50,7 @@ type client struct {
 	mu      sync.Mutex
 	session room.Session
 	closed  bool
+	ending  ending        // see settle.go
 	module  bool          // fixed like target; placed here to use struct padding
 	inParts bool          // fixed like module: it takes long messages in parts
 	old     atomic.Uint32 // countedAsOld and refreshSent; it needs no lock, and is placed here to use struct padding
@@ -133,8 +134,10 @@ func (c *client) enter(ctx context.Context, t admission, grant room.Grant) error
 
 // receive passes a message to the session, if there is one.
 func (c *client) receive(text []byte) {
-	session := c.inRoom()
-	if session == nil || c.outdated() {
+	c.mu.Lock()
+	session, drops := c.session, c.ending == endsAtOnce
+	c.mu.Unlock()
+	if session == nil || drops || c.outdated() {
 		return
 	}
 	if c.tracing() {
@@ -174,13 +177,6 @@ func (c *client) leave(why engine.Cause) (first bool) {
 	return first
 }
 
-// settle comes before a close that does not come from the room; see [driver.Settles].
-func (c *client) settle() {
-	if s, ok := c.inRoom().(driver.Settles); ok {
-		s.Settle()
-	}
-}
-
 // inRoom returns the session, or nil if there is none yet.
 func (c *client) inRoom() room.Session {
 	c.mu.Lock()
@@ -214,8 +210,7 @@ func (c *client) expireLocked(at time.Time) {
 	c.tasks.Add(1)
 	c.expiry = time.AfterFunc(left+c.grace, func() {
 		defer c.tasks.Done()
-		c.settle()
-		c.greeting.Close(wire.CloseTokenExpired)
+		c.closeSettled(wire.CloseTokenExpired)
 	})
 }
 

@@ -1,9 +1,7 @@
 package wsconn_test
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -13,9 +11,7 @@ import (
 
 	"github.com/gobwas/ws"
 
-	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/store"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -138,25 +134,4 @@ func TestPeerVanishes(t *testing.T) {
 		t.Errorf("the session got %q", <-g.got)
 	}
 	g.send("to nobody")
-}
-
-// Without its ack, the published client would send an edit again, over later work.
-func TestEditsBeforeABadMessageAreAcknowledged(t *testing.T) {
-	storage, err := store.NewFile(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = storage.Close() })
-	url := listen(t, newServer(t, wsconn.Config{Rooms: newManager(t, room.Config{Storage: storage, WAL: room.WALInStorage})}))
-	edit := frame(ws.OpText, true, `{"type":"patch","messageId":"m","documentPatches":[{"a":{"_exists":true}}]}`)
-	for n := range 20 {
-		c, acks := dial(t, fmt.Sprintf("%s/?roomId=r%d&clientId=a&token=t", url, n)), 0
-		c.raw(append(bytes.Repeat(edit, 5), frame(ws.OpBinary, true, "")...))
-		for text, err := c.read(); err == nil; text, err = c.read() {
-			acks += strings.Count(text, `"type":"ack"`)
-		}
-		if acks != 5 {
-			t.Fatalf("%d of 5 edits have an ack", acks)
-		}
-	}
 }

@@ -204,6 +204,12 @@ func (c *conn) abort(reason closeReason) {
 	c.wakeLocked()
 }
 
+func (c *conn) isClosing() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.closing
+}
+
 // closeWith is like closeLocked but acquires c.mu.
 func (c *conn) closeWith(why protocol.Close, reason closeReason) {
 	c.mu.Lock()
@@ -309,10 +315,7 @@ func (c *conn) end(why closeReason) {
 	cause := cmp.Or(c.leavesFor, abortCauses[c.abortReason])
 	c.mu.Unlock()
 	c.client.leave(cause)
-	c.mu.Lock()
-	closing := c.closing
-	c.mu.Unlock()
-	if !closing {
+	if !c.isClosing() {
 		c.abort(why) // the peer vanished without a close frame, so send none
 	}
 	<-c.drained()

@@ -160,6 +160,7 @@ func (c *Connection) Session() room.Session { return c.client.inRoom() }
 // is memory for the message.
 func (c *Connection) OnMessage(text []byte) {
 	if !utf8.Valid(text) { // not every library checks this, and browsers cannot receive such text
+		c.client.settle()
 		c.client.greeting.Close(wire.CloseInvalidText)
 		c.leave(engine.CauseClosed)
 		return

@@ -30,8 +30,8 @@ func (s *Server) Drain(ctx context.Context, rate int, why protocol.Close) error 
 	open := s.open()
 	rand.Shuffle(len(open), func(a, b int) { open[a], open[b] = open[b], open[a] })
 	_, err := driver.CloseAtPace(ctx, rate, len(open), func(i int) {
-		open[i].client.settle()
-		open[i].closeGently(why, closedDrained)
+		c := open[i]
+		c.client.afterSettling(endsGently, func() { c.closeGently(why, closedDrained) })
 	})
 	return err
 }
@@ -71,7 +71,9 @@ func (s *Server) Shutdown(ctx context.Context, why protocol.Close) error {
 	s.cancel()
 	open := s.open()
 	for _, c := range open {
-		c.Close(why)
+		if !c.isClosing() {
+			c.client.afterSettling(endsAtOnce, func() { c.Close(why) })
+		}
 	}
 	ended, decided := make(chan struct{}), make(chan struct{})
 	go func() {

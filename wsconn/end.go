@@ -103,10 +103,7 @@ func (s *Server) awaitCloseAcks(ctx context.Context) {
 // cutOffClosing ends the sockets that wait for the answer to their close.
 func (s *Server) cutOffClosing() {
 	for _, c := range s.open() {
-		c.mu.Lock()
-		closing := c.closing
-		c.mu.Unlock()
-		if closing {
+		if c.isClosing() {
 			_ = c.net.Close()
 		}
 	}

@@ -79,6 +79,11 @@ func (h *handler) run(yield func(closeReason) bool) {
 			panic(fmt.Sprintf("%v\n\n%s", p, debug.Stack()))
 		}
 	}()
-	for yield(h.conn.in.frame(h.conn)) {
+	for {
+		why := h.conn.in.frame(h.conn)
+		runtime.UnlockOSThread() // if an application's callback has left it locked, the switch would end the process
+		if !yield(why) {
+			return
+		}
 	}
 }

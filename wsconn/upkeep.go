@@ -57,7 +57,7 @@ func (s *Server) check(c *conn) {
 		return
 	}
 	if c.retire != 0 && inTicks(now) >= c.retire && !s.draining.Load() {
-		c.closeGently(closeOld, closedOld)
+		c.client.afterSettling(endsGently, func() { c.closeGently(closeOld, closedOld) })
 	}
 	c.client.checkBuild()
 	c.confirmProgress(now)
