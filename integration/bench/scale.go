@@ -114,6 +114,8 @@ func checkUsers(o *options) error {
 		return errors.New("--profiles: needs --users, or --only kill")
 	case o.users == 0:
 		return nil
+	case o.guess != 0:
+		return errors.New("--guess: --users measures a fixed load, without a search; leave one of them out")
 	case !o.selects("core"):
 		return errors.New("--users: only the part core takes it; add that to --only")
 	}
@@ -154,7 +156,10 @@ type rig struct {
 func runScale(t *trial) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the users' own collections would add to the tail
 	if t.profiles != "" {
-		t.check(os.MkdirAll(t.profiles, 0o755))
+		folder, err := filepath.Abs(t.profiles) // under make, this process runs in another folder than its user
+		t.check(err)
+		t.check(os.MkdirAll(folder, 0o755))
+		t.profiles = folder
 	}
 	client := "the published client"
 	if t.module {

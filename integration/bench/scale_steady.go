@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"syscall"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 // steady has the figures of a fixed load that a noisy machine changes little.
 type steady struct {
 	step
-	objects, bytes float64 // that the nodes allocate for a frame; 0 for the published server
+	objects, bytes float64 // that the nodes allocate for a frame; NaN for the published server
 	peak           float64 // resident bytes of all nodes since their start, which may include a search
 	// These are the medians of some pauses, in ms. The servers have recovered once no edit takes longer than replay.SlowEdit.
 	longestEdit, recovery float64
@@ -23,10 +24,10 @@ const (
 
 var steadyColumns = []column[steady]{
 	{"allocations for a frame", "%.1f", func(s steady) float64 { return s.objects }},
-	{"their bytes", "%.0f", func(s steady) float64 { return s.bytes }},
+	{"allocated bytes for a frame", "%.0f", func(s steady) float64 { return s.bytes }},
 	{"peak memory, MiB", "%.0f", func(s steady) float64 { return s.peak / (1 << 20) }},
 	{"a pause of 100 ms: longest edit, ms", "%.0f", func(s steady) float64 { return s.longestEdit }},
-	{"recovery from its end, ms", "%.0f", func(s steady) float64 { return s.recovery }},
+	{"recovery after the pause, ms", "%.0f", func(s steady) float64 { return s.recovery }},
 }
 
 // measureSteady measures the present load for a time, and then stops the servers now and then.
@@ -39,6 +40,9 @@ func (s *stage) measureSteady(name string, d time.Duration) (result steady) {
 			after = s.allocations()
 		})
 		perFrame := func(metric string) float64 {
+			if s.setup.isPublished {
+				return math.NaN()
+			}
 			return (after[metric] - before[metric]) / max(1, result.frameRate*d.Seconds())
 		}
 		result.objects, result.bytes = perFrame("go_memstats_mallocs_total"), perFrame("go_memstats_alloc_bytes_total")
@@ -56,8 +60,7 @@ func (s *stage) measureSteady(name string, d time.Duration) (result steady) {
 		recoveries = append(recoveries, millis(max(0, r.LastSlowEdit-pauseLength)))
 	}
 	result.longestEdit, result.recovery = interpolatedMedian(longest), interpolatedMedian(recoveries)
-	s.progress("%s: %v; %.0f allocations with %.0f bytes a frame; after a pause, edits wait up to %.0f ms, and are slow for %.0f ms",
-		name, result.step, result.objects, result.bytes, result.longestEdit, result.recovery)
+	s.progress("%s: %v; after a pause, edits wait up to %.0f ms, and are slow for %.0f ms", name, result.step, result.longestEdit, result.recovery)
 	return result
 }
 

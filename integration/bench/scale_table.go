@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -26,8 +27,11 @@ func spreadOf(values []float64) spread {
 	return spread{interpolatedMedian(values), slices.Min(values), slices.Max(values)}
 }
 
-// text leaves out a range whose ends look the same.
+// text leaves out a range whose ends look the same. It is empty for a figure that was not measured.
 func (s spread) text(format string) string {
+	if math.IsNaN(s.median) {
+		return ""
+	}
 	median, low, high := fmt.Sprintf(format, s.median), fmt.Sprintf(format, s.low), fmt.Sprintf(format, s.high)
 	if low == high {
 		return median
