@@ -7,8 +7,8 @@ redis:
 gossip:
   existingSecret: weft-gossip
 
-# For more than 1800 active users, multiply the resources and the target of messages by the same number,
-# and use a Redis Cluster with a master for each 1800.
+# For more than 1000 active users, multiply the resources and the target of messages by the same number,
+# and use a Redis Cluster with a master for each 1100.
 # There is no CPU limit, because throttling stalls every room of a node.
 resources:
   requests:
@@ -22,8 +22,8 @@ autoscaling:
   minReplicas: 3
   # Five nodes are about as much as you should plan for a single Redis: see Sizing in docs/operate.md.
   maxReplicas: 5
-  # Calculated: 400 active users for one core of an AMD EPYC, who send 12.8 messages a second each.
-  targetMessagesPerSecond: 5100
+  # Calculated: 200 active users for one core of an AMD EPYC, who send 12.8 messages a second each.
+  targetMessagesPerSecond: 2500
   # Messages miss the memory of idle boards, and fall when a node is overloaded. Saturation covers both.
   targetSaturationPercentage: 60
   targetConnections: 0
