@@ -84,8 +84,8 @@ func (d *Deflater) Spill(b []byte) []byte {
 	d.textLen += len(text)
 	if d.out == nil {
 		d.scratch = pieceBuffers.Get().(*pieceBuffer)
-		d.out = append(d.scratch[:maxHeaderLen], 0)
-		d.out = binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint16(d.out, headLen), ^uint16(headLen))
+		d.out = d.scratch[:maxHeaderLen]
+		d.out = binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint16(append(d.out, 0), headLen), ^uint16(headLen))
 		d.out, text = append(d.out, text[:headLen]...), text[headLen:]
 	}
 	const nearlyFull = len(pieceBuffer{}) * 3 / 4
