@@ -35,6 +35,7 @@ type event struct {
 }
 
 func (e event) longestAck() float64     { return e.during.acks.max }
+func (e event) longestOffline() float64 { return e.during.outages.max }
 func (e event) longestCalmAck() float64 { return e.calm.acks.max }
 func (e event) interference() string    { return e.during.interference() }
 
@@ -46,7 +47,7 @@ var ackColumns = []column[event]{
 }
 
 var eventColumns = slices.Concat(ackColumns, []column[event]{
-	{"longest offline, ms", "%.0f", func(e event) float64 { return e.during.outages.max }},
+	{"longest offline, ms", "%.0f", event.longestOffline},
 	{"joins refused", "%.0f", func(e event) float64 { return float64(e.during.refused) }},
 })
 
@@ -59,7 +60,7 @@ func (s *stage) play(name string, calm step, change func(*stage) time.Duration) 
 		s.await("all users to get back in", 100*time.Millisecond, 2*time.Minute, func() bool { return s.crowd.Offline() == 0 })
 		s.sleep(aftermath)
 	})
-	s.progress("%s: longest ack %.0f ms, longest offline %.0f ms; cores: %s", name, e.longestAck(), e.during.outages.max, e.during.conditions())
+	s.progress("%s: longest ack %.0f ms, longest offline %.0f ms; cores: %s", name, e.longestAck(), e.longestOffline(), e.during.conditions())
 	return e
 }
 
@@ -98,6 +99,7 @@ func measureKill(r *rig) {
 		printRatio("longest ack, to that in empty rooms, "+b.name, all[n].values(event.longestAck), all[len(r.builds)+n].values(event.longestAck))
 	}
 	printBuildRatios("longest ack", all, event.longestAck)
+	printBuildRatios("longest offline", all, event.longestOffline)
 }
 
 func killNode(s *stage) time.Duration {
@@ -159,6 +161,7 @@ func measureRestarts(r *rig) {
 			printRatio("longest ack, to the calm one, "+s.setup.build.name, s.values(event.longestAck), s.values(event.longestCalmAck))
 		}
 		printBuildRatios("longest ack", all, event.longestAck)
+		printBuildRatios("longest offline", all, event.longestOffline)
 	}
 }
 
