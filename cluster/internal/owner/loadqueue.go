@@ -44,6 +44,9 @@ const (
 	maxLeadTime = 2 * time.Second
 )
 
+// loadSlots lets one room be read from Redis for each that the node's [flow.CPU] can parse.
+func loadSlots() int { return 2 * flow.HalfOfProcessors() }
+
 func newLoadQueue(gauge *overload.Gauge, slots int) *loadQueue {
 	return &loadQueue{gauge: gauge, free: slots}
 }
@@ -140,12 +143,13 @@ func (q *loadQueue) dispatchLocked() {
 	}
 }
 
-// delayBefore grows with the time for which the last slot was held, which is longer on a node that is short of CPU.
+// delayBefore grows with the time for which the last slot was held, which is longer on a node that is short of CPU. A user
+// whose join waits is offline, so such a room yields only once the other rooms' users notice the load.
 func (q *loadQueue) delayBefore(p replog.Priority) time.Duration {
 	switch {
 	case p == replog.NobodyWaits && !q.gauge.Idle():
 		return 2 * q.lastTook
-	case p == replog.JoinWaits && q.gauge.Level().Batch > 0:
+	case p == replog.JoinWaits && q.gauge.Level().Overloaded:
 		return q.lastTook
 	}
 	return 0

@@ -78,6 +78,24 @@ func TestRoomsWithWaitingEditsLoadFirstAndTheOthersLeaveCPU(t *testing.T) {
 	})
 }
 
+func TestJoinsYieldOnlyOnAnOverloadedNode(t *testing.T) {
+	for lag, second := range map[time.Duration]string{5 * time.Millisecond: "10ms", 15 * time.Millisecond: "20ms"} {
+		synctest.Test(t, func(t *testing.T) {
+			g := new(overload.Gauge)
+			for range 100 {
+				g.Sample(overload.Wait{ForCPU: lag}, time.Second)
+			}
+			if g.Level().Batch == 0 {
+				t.Fatalf("a lag of %v does not make the node batch", lag)
+			}
+			b := newBoards(g)
+			b.load(t.Context(), "one", replog.JoinWaits)
+			b.load(t.Context(), "two", replog.JoinWaits)
+			b.expect(t, "one at 0s", "two at "+second)
+		})
+	}
+}
+
 func TestIdleNodeLoadsWithoutDelays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBoards(new(overload.Gauge))

@@ -55,7 +55,7 @@ func New(l *nodeenv.Env, c Config) *Ownership {
 	o := &Ownership{
 		env: l, config: c, loadFailureLog: rate.Sometimes{First: 5, Interval: time.Second},
 		woken: make(chan struct{}, 1), offers: make(chan struct{}, 1), verifyRequests: make(chan struct{}, 1), savers: flow.NewSemaphore(maxConcurrentSaves),
-		loadQueue: newLoadQueue(l.Load, flow.HalfOfProcessors()),
+		loadQueue: newLoadQueue(l.Load, loadSlots()),
 		verifier:  newVerifier(l),
 		requested: driver.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stoppage{}, offered: map[int]offer{},
 	}
