@@ -25,15 +25,27 @@ stage() {
   printf '=== %-19s %-6s %s   (CPU %s)\n' "$1" $result "$(clock "$real")" "$(clock $((user + system)))" | tee -a "$dir/results"
 }
 
-# start TARGETS NICENESS runs a list in the background.
-start() {
+# list TARGETS NICENESS
+list() {
   local target
-  set -m # a process group for each list, so that the trap can end all of it
   for target in $1; do
     stage "$target" "$2" >"$dir/$target.output" 2>&1
     cat "$dir/$target.output" # in one piece
-  done </dev/null &
-  set +m
+  done </dev/null
+}
+
+# start TARGETS NICENESS runs a list in the background, in a process group of its own, so that the trap can end all of it.
+start() {
+  if [ "$2" -gt 0 ] && [ -e /proc/self/autogroup ]; then
+    # Linux first shares the CPU among sessions and cgroups, and a process's niceness counts only within its own. Containers,
+    # Chromium and Postgres have their own, and would lose half of the CPU. So the list gets a session with the same niceness.
+    export -f list stage clock
+    dir=$dir setsid bash -euo pipefail -c 'echo "$2" >/proc/self/autogroup || true; list "$@"' - "$@" &
+  else
+    set -m
+    list "$@" &
+    set +m
+  fi
   beside="$beside $!"
 }
 
