@@ -74,8 +74,8 @@ test: ## run the Go tests, the published client, the judge and a real cluster (n
 
 .PHONY: test-long
 test-long: ## run everything that CI adds to `make test` (needs root, and installs programs)
-	@integration/stages.sh 'programs build-shared'
-	@integration/stages.sh '$(LONG_WAITING)' -- '$(LONG_COMPUTING)' '$(LONG_CHECKING)'
+	@integration/stages.sh 'programs build-shared build-releases s3-server'
+	@integration/stages.sh '$(LONG_WAITING)' '$(LONG_PLATFORM)' -- '$(LONG_COMPUTING)' '$(LONG_CHECKING)'
 	@integration/stages.sh '$(LONG_CLUSTERS)' '$(LONG_LIGHT)'
 
 .PHONY: test-release

@@ -2,6 +2,7 @@ package docker
 
 import (
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -49,7 +50,8 @@ func TestFaults(t *testing.T) {
 			{"archive goes back", faultArchiveGoesBack},
 		} {
 			t.Run(fault.name, func(t *testing.T) {
-				if !chaos(t) {
+				// An upgrade's load is the heaviest. On slow cores, a second cluster keeps its partitions from moving.
+				if !chaos(t) && !strings.HasPrefix(fault.name, "upgrade") {
 					t.Parallel()
 				}
 				fault.run(t, r)

@@ -164,7 +164,8 @@ func (c *redisNodes) masterOf(t testing.TB, key string) *redisProcess {
 
 func redisCLI(t testing.TB, args ...string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), settling)
+	// For each slot that a reshard moves, every Redis node syncs a file.
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	if out, err := exec.CommandContext(ctx, "redis-cli", args...).CombinedOutput(); err != nil {
 		t.Fatalf("redis-cli %s: %v\n%s", strings.Join(args[:2], " "), err, out[max(0, len(out)-2000):])
