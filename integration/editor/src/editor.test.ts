@@ -232,8 +232,8 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
     for (const { page } of [alice, bob]) await page.getByText('has been deleted').waitFor()
     assert.equal(await bob.page.locator('.wov-toolbar').count(), 0)
     await alice.page.getByRole('button', { name: 'Bring it back' }).click()
-    await alice.loaded()
-    for (const person of [bob, viewer]) await person.reload()
+    for (const person of [alice, bob]) await person.loaded() // their pages reload themselves
+    await viewer.reload()
     await agree((document) => assert.deepEqual(document, before))
   })
 
